@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
@@ -133,6 +134,7 @@ func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
 		Hashes:           c.hashes,
 		HashAPIKeys:      c.s.Bool("hash_api_keys"),
 		Check:            c.pluginCheck.check,
+		Mistakes:         problems.Mistakes(c.registry.Set),
 		RequireTLSVerify: c.s.Bool("tls_certificate_verify"),
 		CanRefuse:        catalog.RefusingPlugins(c.registry.Set),
 		OnConfirm:        c.confirmStore,

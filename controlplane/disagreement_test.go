@@ -36,9 +36,9 @@ func TestNestedEntityWithItsOwnReference(t *testing.T) {
 			{`"shop"`, "shop", ""},
 			{`"` + strings.ToUpper(shopID) + `"`, "shop", ""},
 			{`{"id":"` + shopID + `","KEY":"shop"}`, "shop", ""},
-			{`"blog"`, "blog", `KEY "blog" wins over the entry's parent with KEY "shop"`},
-			{`{"id":"` + blogID + `"}`, "blog", `id "` + blogID + `" wins over the entry's parent with KEY "shop"`},
-			{`{"id":"` + shopID + `","KEY":"blog"}`, "shop", `and KEY "blog" do not name the same entity; the id wins`},
+			{`"blog"`, "blog", `has KEY "blog", but the entry is nested under the one with KEY "shop"`},
+			{`{"id":"` + blogID + `"}`, "blog", `has id "` + blogID + `", but the entry is nested under the one with KEY "shop"`},
+			{`{"id":"` + shopID + `","KEY":"blog"}`, "shop", `and KEY "blog" do not name the same entity`},
 			{`"gone"`, "shop", `nothing has KEY "gone", so the entry's parent with KEY "shop" wins`},
 			{`{"id":"` + goneID + `"}`, "shop", `nothing has id "` + goneID},
 		} {
@@ -47,9 +47,18 @@ func TestNestedEntityWithItsOwnReference(t *testing.T) {
 			document = strings.ReplaceAll(document, "KEY", k.key)
 			want := strings.ReplaceAll(c.warning, "KEY", k.key)
 
-			b.send(201, `POST /config {"_format_version":"3.0"}`)
-			preview := warningsOf(b.send(200, "POST /config?dry_run=1 "+document))
-			for _, got := range []string{preview, warningsOf(b.send(201, "POST /config "+document))} {
+			// A contradiction is refused, except in a copy of a gateway.
+			mark := b.asCopy("")
+			isContradiction := strings.Contains(c.reference, "blog") || strings.Contains(c.reference, blogID)
+			if isContradiction {
+				b.send(400, "POST /config "+document)
+			} else {
+				mark = ""
+			}
+
+			load := "{" + mark + document[1:]
+			preview := warningsOf(b.send(200, "POST /config?dry_run=1 "+load))
+			for _, got := range []string{preview, warningsOf(b.send(201, "POST /config "+load))} {
 				got = strings.TrimSpace(aboutRevocation.ReplaceAllString(got, ""))
 				if !strings.Contains(got, want) || (got == "") != (want == "") || strings.Contains(got, "s3cr3t") {
 					t.Errorf("%s: got the warnings %q, want %q and no secret", document, got, want)
@@ -82,24 +91,27 @@ func TestStatementsThatDisagree(t *testing.T) {
 
 	const load = `POST /config?dry_run=1 {"_format_version":"3.0",`
 	for _, c := range [][2]string{
-		{`PUT /routes/r {"paths":["/"],"service":{"id":"` + shopID + `","name":"blog"}}`, `and name "blog" do not name the same entity; the id wins`},
-		{`PUT /routes/r {"paths":["/"],"service":{"id":"` + shopID + `","name":"gone"}}`, "the id wins"},
+		{`PUT /routes/r {"paths":["/"],"service":{"id":"` + shopID + `","name":"blog"}}`, "do not name the same entity"},
+		{`PUT /routes/r {"paths":["/"],"service":{"id":"` + shopID + `","name":"gone"}}`, ""},
 		{`PUT /routes/r {"paths":["/"],"service":{"id":"` + shopID + `","name":"shop"}}`, ""},
-		{`PATCH /routes/r {"paths":["/s3cr3t"],"paths":["/"]}`, "paths: given more than once; the last value wins"},
+		{`PATCH /routes/r {"paths":["/s3cr3t"],"paths":["/"]}`, "paths: given more than once"},
 		{`PUT /plugins/p {"name":"cors","config":{"max_age":1,"max_age":2},"enabled":false}`, "config.max_age: given more than once"},
-		{`PUT /plugins/p {"name":"cors","route":{"name":"r"},"service":{"name":"blog"}}`, "it never runs, because it names both a route and a service"},
+		{`PUT /plugins/p {"name":"cors","route":{"name":"r"},"service":{"name":"blog"}}`, "the plugin never runs"},
+		{`PUT /plugins/p {"name":"cors","route":{"name":"r"},"service":{"name":"blog"},"tags":["allow-wrong_reference"]}`, ""},
 		{`PUT /plugins/p {"name":"cors","route":{"name":"r"},"service":{"name":"shop"}}`, ""},
-		{load + `"plugins":[{"name":"key-auth"}],"plugins":[]}`, "plugins: given more than once"},
+		{load + `"plugins":[{"name":"key-auth"}],"plugins":[]}`, "given more than once"},
 		{load + `"_comment":"a","_comment":"b"}`, ""},
 		{
 			load + `"consumer_groups":[{"id":"` + goneID + `","name":"a"},{"name":"b"}],` +
 				`"consumers":[{"username":"c","groups":[{"id":"` + goneID + `","name":"b"}]}]}`,
-			"the id wins",
+			"do not name the same entity",
 		},
 	} {
-		got := warningsOf(b.send(200, c[0]))
-		if !strings.Contains(got, c[1]) || (got == "") != (c[1] == "") || strings.Contains(got, "s3cr3t") {
-			t.Errorf("%s: got the warnings %q, want %q and no secret", c[0], got, c[1])
+		got := b.send(0, c[0])
+		isRefused := got.Code == 400 && strings.Contains(got.Body.String(), c[1]) && !strings.Contains(got.Body.String(), "s3cr3t")
+		isQuiet := got.Code == 200 && warningsOf(got) == ""
+		if (c[1] != "" && !isRefused) || (c[1] == "" && !isQuiet) {
+			t.Errorf("%s: got %d %s and the warnings %q, want the error %q and no secret", c[0], got.Code, got.Body, warningsOf(got), c[1])
 		}
 	}
 
@@ -113,14 +125,14 @@ func TestStatementsThatDisagree(t *testing.T) {
 		}
 		return "PATCH /services/shop " + request + "--b--\r\n"
 	}
-	if got := warningsOf(b.send(200, form("tags", "tags"), "Content-Type", "multipart/form-data; boundary=b")); !strings.Contains(got, "last value wins") {
-		t.Errorf("a repeated part: got the warnings %q", got)
+	for _, names := range [][]string{{"tags", "tags"}, {"tags[]", "tags[]"}, {"tags[1]", "tags[2]"}} {
+		var service struct{ Tags []string }
+		got := b.send(200, form(names...), "Content-Type", "multipart/form-data; boundary=b")
+		if err := json.Unmarshal(got.Body.Bytes(), &service); err != nil || len(service.Tags) != 2 || warningsOf(got) != "" {
+			t.Errorf("the parts %q: got %s, %v and the warnings %q, want both tags", names, got.Body, err, warningsOf(got))
+		}
 	}
-	var service struct{ Tags []string }
-	advised := b.send(200, form("tags[1]", "tags[2]"), "Content-Type", "multipart/form-data; boundary=b")
-	if err := json.Unmarshal(advised.Body.Bytes(), &service); err != nil || len(service.Tags) != 2 || warningsOf(advised) != "" {
-		t.Errorf("numbered parts: got %s, %v and the warnings %q, want both tags", advised.Body, err, warningsOf(advised))
-	}
+	b.send(400, form("host", "host"), "Content-Type", "multipart/form-data; boundary=b")
 }
 
 func TestLintNamesRepeatedKeys(t *testing.T) {
@@ -140,7 +152,7 @@ func TestLintNamesRepeatedKeys(t *testing.T) {
 	for _, names := range [][]string{files[:1], files} {
 		var out strings.Builder
 		err := LintFiles(t.Context(), Options{Settings: s}, nil, names, &out)
-		if want := "a.json:2: services[1].host: given more than once"; err != nil || strings.Count(out.String(), want) != 1 {
+		if want := "a.json:2: services[1].host: given more than once"; err == nil || strings.Count(fmt.Sprint(&out, err), want) != 1 {
 			t.Errorf("%d files: got %q, %v, want %q once", len(names), &out, err, want)
 		}
 	}
@@ -181,8 +193,7 @@ func TestValuesThatDoNothing(t *testing.T) {
 		},
 	} {
 		for entities, want := range map[string]string{c.document: c.check, strings.Replace(c.document, c.old, c.new, 1): ""} {
-			document := `{"_format_version":"3.0",` + entities + "}"
-			b.send(201, `POST /config {"_format_version":"3.0"}`)
+			document := `{"_format_version":"3.0",` + b.asCopy(entities) + "}"
 			preview := checksIn(t, b.send(200, "POST /config?dry_run=1 "+document).Body.String())
 			warnings := warningsOf(b.send(201, "POST /config "+document))
 			list := checksIn(t, b.send(200, "GET /clustering/problems").Body.String())

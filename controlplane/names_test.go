@@ -13,7 +13,7 @@ func TestNamesThatCannotMatchLoadWithAWarning(t *testing.T) {
 	}
 	mcp := func(config string) string {
 		return `"consumer_groups":[{"name":"interns"}],` +
-			plugin("ai-mcp-proxy", `"mode":"passthrough-listener","tools":[{"name":"t","description":"d","acl":{"deny":["interns"]}}]`+config)
+			plugin("ai-mcp-proxy", `"mode":"passthrough-listener","tools":[{"name":"t","description":"d","acl":{"allow":["interns"]}}]`+config)
 	}
 	withLogin := func(acl string) string {
 		return `"plugins":[{"name":"key-auth"},{"name":"acl","config":{` + acl + `}}]`
@@ -59,7 +59,7 @@ func TestNamesThatCannotMatchLoadWithAWarning(t *testing.T) {
 			`"consumers":[{"username":"c","keyauth_credentials":[{"key":"s3cr3t"}]}]`,
 		},
 	} {
-		b.expectWarning(c.wrong, c.want)
+		b.expectWarning(b.asCopy(c.wrong), c.want)
 		if got := checksIn(t, b.send(200, "GET /clustering/problems").Body.String()); got != c.check {
 			t.Errorf("%s: got the checks %q, want %q", c.wrong, got, c.check)
 		}

@@ -122,8 +122,7 @@ func TestProblemsOfDocuments(t *testing.T) {
 		{`"routes":[{"headers":{"a":["~*(?=s3cr3t)"]}}]`, "risky_pattern"},
 		{`"services":[{"host":"h","port":443}]`, "wrong_port"},
 	} {
-		b.send(201, `POST /config {"_format_version":"3.0"}`)
-		document := `{"_format_version":"3.0",` + c[0] + "}"
+		document := `{"_format_version":"3.0",` + b.asCopy(c[0]) + "}"
 		preview := b.send(200, "POST /config?dry_run=1 "+document).Body.String()
 		warnings := b.send(201, "POST /config "+document).Header().Values("X-Sluice-Warning")
 		list := b.send(200, "GET /clustering/problems").Body.String()

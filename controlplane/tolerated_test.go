@@ -21,6 +21,13 @@ func (b browser) expectWarning(entities, want string) (revision string) {
 	return header.Get("X-Sluice-Revision")
 }
 
+// asCopy empties the gateway, and marks entities as a dump's, so that they load with the mistakes that a write may not add.
+func (b browser) asCopy(entities string) string {
+	b.t.Helper()
+	b.send(201, `POST /config {"_format_version":"3.0"}`)
+	return `"_info":{"keep_existing_ids":true},` + entities
+}
+
 func TestOddNamesLoadWithAWarning(t *testing.T) {
 	t.Parallel()
 	b := openTestPlane(t, t.TempDir()).browser()
@@ -29,7 +36,7 @@ func TestOddNamesLoadWithAWarning(t *testing.T) {
 		{"response-transformer", `"remove":{"headers":[" x-b"]}`, "remove.headers"},
 		{"acl", `"allow":[" x-b"]`, "allow"},
 	} {
-		b.expectWarning(`"plugins":[{"name":"`+c.plugin+`","config":{`+c.config+`}}]`, "config."+c.field+" has")
+		b.expectWarning(b.asCopy(`"plugins":[{"name":"`+c.plugin+`","config":{`+c.config+`}}]`), "config."+c.field+" has")
 		b.expectIn("GET /plugins", `" x-b"`)
 	}
 	b.send(400, `POST /plugins {"name":"request-transformer","config":{"remove":{"headers":[" x-b"]}}}`)

@@ -393,8 +393,8 @@ func decodeBody(e *referencetest.Exchange, s *schema.Schema, stored schema.Objec
 			value, _ := io.ReadAll(p)
 			list = append(list, schema.Pair{Name: p.FormName(), Value: string(value)})
 		}
-		o, err := s.DecodeForm(schema.LastPairs(list), stored)
-		return o, err == nil
+		o, err := s.DecodeForm(list, stored)
+		return o, err == nil && !e.Differs()
 	case "":
 		return schema.Object{}, e.Request.Body == ""
 	}

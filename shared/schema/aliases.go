@@ -14,9 +14,6 @@ type Pair = form.Pair
 // Kong, an invalid escape is kept literally and a name without "=" has the value "true".
 func ParseForm(body string) []Pair { return form.Parse(body) }
 
-// LastPairs keeps the last value of each name, which is how Kong reads multipart forms.
-func LastPairs(pairs []Pair) []Pair { return form.LastPairs(pairs) }
-
 // Limits on regular expressions. CompileRegex enforces only MaxRegexLen, so that patterns stored before
 // the size limits existed still compile.
 const (

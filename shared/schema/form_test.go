@@ -119,13 +119,6 @@ func TestParseForm(t *testing.T) {
 	}
 }
 
-func TestLastPairs(t *testing.T) {
-	got := schema.LastPairs([]schema.Pair{{Name: "a", Value: "1"}, {Name: "b", Value: "2"}, {Name: "a", Value: "3"}})
-	if diff := cmp.Diff([]schema.Pair{{Name: "b", Value: "2"}, {Name: "a", Value: "3"}}, got); diff != "" {
-		t.Error(diff)
-	}
-}
-
 // FuzzForm checks that any form decodes or fails cleanly, and that valid objects survive a round trip.
 func FuzzForm(f *testing.F) {
 	for _, seed := range []string{

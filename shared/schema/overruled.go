@@ -2,16 +2,25 @@ package schema
 
 import "strings"
 
+// LostValue is an input value that the entity does not get.
+type LostValue struct {
+	Path string
+	// Reason does not quote the value.
+	Reason string
+	// Contradicted means that the input gives the field another value too.
+	Contradicted bool
+}
+
 // Overruled calls report for each input value that is lost when the shorthands are expanded, such as a port that is
 // given together with url. Default values are not reported, because clients fill them in. whole is the complete
-// entity, which selects the subschema. The warning does not quote the value.
-func (s *Schema) Overruled(in, whole Object, report func(path, warning string)) {
+// entity, which selects the subschema.
+func (s *Schema) Overruled(in, whole Object, report func(LostValue)) {
 	if r, _, err := s.selectRecord(whole, Select, nil); err == nil {
 		r.reportOverruled(in, "", report)
 	}
 }
 
-func (r *record) reportOverruled(in Object, prefix string, report func(path, warning string)) {
+func (r *record) reportOverruled(in Object, prefix string, report func(LostValue)) {
 	var expanded Object
 	for i := range r.shorthands {
 		s := &r.shorthands[i]
@@ -24,7 +33,10 @@ func (r *record) reportOverruled(in Object, prefix string, report func(path, war
 				return // validation reports it
 			}
 		}
-		r.compareShorthand(s, in, expanded, func(path, warning string) { report(prefix+path, warning) })
+		r.compareShorthand(s, in, expanded, func(lost LostValue) {
+			lost.Path = prefix + lost.Path
+			report(lost)
+		})
 	}
 
 	for _, f := range r.nested {
@@ -35,7 +47,7 @@ func (r *record) reportOverruled(in Object, prefix string, report func(path, war
 }
 
 // compareShorthand reports the fields that a shorthand overwrites, or the shorthand if it sets none.
-func (r *record) compareShorthand(s *shorthand, in, expanded Object, report func(path, warning string)) {
+func (r *record) compareShorthand(s *shorthand, in, expanded Object, report func(LostValue)) {
 	name := s.field.Name
 	alone := Object{}
 	if err := s.expandInto(in[name], alone); err != nil {
@@ -47,8 +59,12 @@ func (r *record) compareShorthand(s *shorthand, in, expanded Object, report func
 	setsNone := s.field.isChosen(in[name])
 	for _, path := range targets {
 		target := r.fieldAt(strings.Split(path, "."))
-		if target.isChosen(Get(in, path)) && isLost(in, path) {
-			report(path, "ignored, because "+name+" also sets it; give only one of the two")
+		switch {
+		case !target.isChosen(Get(in, path)) || !isLost(in, path):
+		case isBlank(Get(expanded, path)):
+			report(LostValue{Path: path, Reason: "ignored, because " + name + " also sets it; give only one of the two"})
+		default:
+			report(LostValue{Path: path, Reason: name + " gives it another value; give only one of the two", Contradicted: true})
 		}
 		setsNone = setsNone && isLost(alone, path)
 	}
@@ -57,9 +73,9 @@ func (r *record) compareShorthand(s *shorthand, in, expanded Object, report func
 		return
 	}
 	if len(targets) == 0 {
-		report(name, "ignored, because it no longer has an effect")
+		report(LostValue{Path: name, Reason: "ignored, because it no longer has an effect"})
 	} else {
-		report(name, "ignored in favor of "+strings.Join(targets, ", "))
+		report(LostValue{Path: name, Reason: "ignored in favor of " + strings.Join(targets, ", ")})
 	}
 }
 

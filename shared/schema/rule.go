@@ -52,6 +52,7 @@ const (
 	NameRoutePath    = fielddef.NameRoutePath
 	NamePattern      = fielddef.NamePattern
 	NameSource       = fielddef.NameSource
+	NameUser         = fielddef.NameUser
 )
 
 // Ignored is [fielddef.Ignored].

@@ -128,12 +128,22 @@ func (w *writer) prepareOne(c *change, postponeHashes bool) (err error) {
 	}
 
 	c.prepared, c.err = w.validator.Prepare(c.entity, stored)
-	if c.err == nil && body != nil {
+	if c.err != nil {
+		return nil
+	}
+	if body != nil {
 		if encoded, _ := def.Schema.Encode(c.prepared); string(encoded) == string(body) {
 			c.same = true
 			c.prepared = nil
+			return nil
 		}
 	}
+
+	previous := stored
+	if inherited := w.inherited.entities[c.ref()]; body == nil && inherited != nil {
+		previous, _ = def.Schema.Decode(inherited) // an entity that does not decode counts as new
+	}
+	c.err = w.validator.CheckMistakes(c.entity, c.prepared, previous)
 	return nil
 }
 

@@ -111,7 +111,7 @@ func (c *Controller) addGraph() {
 	c.graph = graph.New(graph.Options{
 		Config:      c.config,
 		Translators: append(translators(), c.kept.translator()),
-		Validate:    validator.Validate,
+		Validate:    validator.ValidateServed,
 		OnPanic:     c.logPanic,
 		Stored:      func(kind, id string) []byte { return c.writer.stored(kind, id) },
 		OnRead:      c.trackNamedPlugin,

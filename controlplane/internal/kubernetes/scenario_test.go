@@ -29,7 +29,7 @@ func newScenario(t *testing.T, config graph.Config) *scenario {
 
 func (s *scenario) restart() {
 	g := graph.New(graph.Options{
-		Config: s.config, Translators: translators(), Validate: s.validator.Validate, Stored: storedIn(s.store),
+		Config: s.config, Translators: translators(), Validate: s.validator.ValidateServed, Stored: storedIn(s.store),
 	})
 	s.writer = newWriter(g, s.store, s.validator)
 	for _, o := range s.current {

@@ -46,10 +46,10 @@ var matchHints = schema.Hints{
 		schema.DeniesBy("values", "consumers.username").If("type", "consumer").If("key", "username"),
 		schema.DeniesBy("values", "consumers.custom_id").If("type", "consumer").If("key", "custom_id"),
 		schema.DeniesBy("values", "consumer_groups.name").If("type", "consumer_group").If("key", "name"),
-		schema.Matches(schema.NameHeader, "key").If("type", "header"),
-		schema.Matches(schema.NameText, "values").If("type", "header"),
-		schema.Matches(schema.NamePath, "values").If("type", "path"),
-		schema.Matches(schema.NameGroup, "values").If("type", "model", "provider"),
+		schema.Matches(schema.NameHeader, "key").If("type", "header").Guarding(),
+		schema.Matches(schema.NameText, "values").If("type", "header").Guarding(),
+		schema.Matches(schema.NamePath, "values").If("type", "path").Guarding(),
+		schema.Matches(schema.NameGroup, "values").If("type", "model", "provider").Guarding(),
 	},
 }
 

@@ -78,7 +78,7 @@ var Credentials = &entity.Def{
 			{Name: "password", Type: schema.String, Required: true, Encrypted: true},
 			schema.Tags(),
 		},
-		Rules:        []schema.Rule{schema.Matches(schema.NameText, "username")},
+		Rules:        []schema.Rule{schema.Matches(schema.NameUser, "username")},
 		TransformOn:  []string{"password", "consumer"},
 		TransformFor: hashPasswordField,
 		Slow:         needsKeyDerivation,

@@ -23,6 +23,7 @@ func WithKongHashes() *pdk.Plugin {
 		AdminName:       s.AdminName,
 		AdminNestedName: s.AdminNestedName,
 		Fields:          s.Fields,
+		Rules:           s.Rules,
 		TransformOn:     s.TransformOn,
 		TransformFor:    kongHashPasswordField,
 		Outdated:        s.Outdated, // keeps the credentials indexed, so that they are upgraded if Plugin is used again

@@ -16,8 +16,8 @@ var Hints = schema.Hints{
 	},
 	Rules: []schema.Rule{
 		schema.Ignored("memory.dictionary_name").Because("a node has one memory store"),
-		schema.Matches(schema.NameHeader, "vary_headers"),
-		schema.Matches(schema.NameArgument, "vary_query_params"),
+		schema.Matches(schema.NameHeader, "vary_headers").Guarding(),
+		schema.Matches(schema.NameArgument, "vary_query_params").Guarding(),
 		schema.Matches(schema.NameMediaType, "content_type"),
 	},
 }
@@ -33,8 +33,8 @@ var AdvancedHints = schema.Hints{
 	},
 	Conditions: []schema.FieldCondition{layout.OnlyIf("redis bypass_on_err", "strategy", "redis")},
 	Rules: []schema.Rule{
-		schema.Matches(schema.NameHeader, "vary_headers"),
-		schema.Matches(schema.NameArgument, "vary_query_params"),
+		schema.Matches(schema.NameHeader, "vary_headers").Guarding(),
+		schema.Matches(schema.NameArgument, "vary_query_params").Guarding(),
 		schema.Matches(schema.NameMediaType, "content_type"),
 	},
 }

@@ -31,7 +31,7 @@ var Hints = schema.Hints{
 		layout.ClusterQuota("strategy").IfAtLeast("window_size", layout.Day),
 		layout.ForgeableCounter("identifier compound_identifier"),
 		schema.Matches(schema.NamePath, "path"),
-		schema.Matches(schema.NameGroup, "mcp_tools.name"),
+		schema.Matches(schema.NameGroup, "mcp_tools.name").Guarding(),
 	},
 	OtherDefaults: map[string][]any{"sync_rate": {-1, 0}},
 }

@@ -50,4 +50,6 @@ const (
 	NamePattern
 	// NameSource is source text that may contain regular expressions.
 	NameSource
+	// NameUser is a username that is sent before a colon and the password.
+	NameUser
 )

@@ -36,6 +36,8 @@ type Rule struct {
 	NameIn func(value string) string
 	// Wildcards means that a * in the name matches any text.
 	Wildcards bool
+	// Guards means that a name that cannot match leaves something open, so a write of one is refused.
+	Guards bool
 }
 
 // RuleType is what a [Rule] declares.
@@ -147,6 +149,13 @@ func (r Rule) In(nameIn func(value string) string) Rule {
 // WithWildcards returns a copy of the rule for names in which * matches any text.
 func (r Rule) WithWildcards() Rule {
 	r.Wildcards = true
+	return r
+}
+
+// Guarding returns a copy of the rule for names that leave something open if they cannot match, such as the headers in
+// a cache's key. The fields of [DeniesBy] and of credentials need no such mark.
+func (r Rule) Guarding() Rule {
+	r.Guards = true
 	return r
 }
 

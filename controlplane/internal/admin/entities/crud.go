@@ -1,7 +1,7 @@
 package entities
 
 import (
-	"maps"
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -22,7 +22,9 @@ func (k resource) insert(c *rest.Call) (rest.Response, error) {
 	if err != nil {
 		return rest.Response{}, err
 	}
-	k.setParent(c, in, scope)
+	if err := cmp.Or(k.setParent(c, in, scope), checkShorthands(k.def, in, nil)); err != nil {
+		return rest.Response{}, err
+	}
 	w, err := c.Catalog().Insert(c.Ctx, k.def, in)
 	addWarnings(c, k.def, in, w.Entity, err)
 	if err != nil {
@@ -37,8 +39,10 @@ func addWarnings(c *rest.Call, def *entity.Def, sent, written schema.Object, err
 		c.Writer.Header().Add(rest.HeaderWarning, line)
 	}
 	if err == nil {
-		declarative.Dropped(def, sent, written, func(path, warning string) { c.Warn(path + ": " + warning) })
-		warnIfPathOverrules(c, sent, "id", schema.GetString(written, "id"))
+		declarative.Dropped(def, sent, written, func(lost schema.LostValue) { c.Warn(lost.Path + ": " + lost.Reason) })
+		if sent["id"] != nil && !strings.EqualFold(schema.GetString(sent, "id"), schema.GetString(written, "id")) {
+			warnThatPathWins(c, "id")
+		}
 	}
 
 	for _, message := range declarative.Deprecations(def, sent, written) {
@@ -58,32 +62,6 @@ func addWarnings(c *rest.Call, def *entity.Def, sent, written schema.Object, err
 			return
 		}
 		c.Writer.Header().Add(rest.HeaderWarning, rest.HeaderSafe(line))
-	}
-}
-
-// setParent sets the entity's parent to the one in the path, overriding the body.
-func (k resource) setParent(c *rest.Call, in schema.Object, scope catalog.Scope) {
-	if scope.Field != "" {
-		warnIfPathOverrules(c, in, scope.Field, scope.ParentID, c.Params[0])
-		in[scope.Field] = schema.Object{"id": scope.ParentID}
-	}
-}
-
-// warnIfPathOverrules warns that a key or reference in the body is ignored, unless it equals one of the path's keys.
-func warnIfPathOverrules(c *rest.Call, in schema.Object, field string, keys ...string) {
-	given := []any{in[field]}
-	if ref, ok := in[field].(schema.Object); ok {
-		given = slices.Collect(maps.Values(ref))
-	}
-	agrees := func(v any) bool {
-		text, _ := v.(string)
-		if rest.IsUUID(text) {
-			text = strings.ToLower(text)
-		}
-		return slices.Contains(keys, text)
-	}
-	if in[field] != nil && !slices.ContainsFunc(given, agrees) {
-		c.Warn(field + ": ignored, because the request's path also sets it")
 	}
 }
 
@@ -123,6 +101,9 @@ func updateEntity(c *rest.Call, def *entity.Def, key catalog.Key, scope catalog.
 	if err != nil {
 		return rest.Response{}, err
 	}
+	if err := checkShorthands(def, in, stored); err != nil {
+		return rest.Response{}, err
+	}
 	if def.Kind() == rest.KindCertificates {
 		wrapSingleSNI(in)
 	}
@@ -154,17 +135,15 @@ func replaceEntity(c *rest.Call, k resource, key catalog.Key, scope catalog.Scop
 		return rest.Response{}, err
 	}
 
-	k.setParent(c, in, scope)
+	if err := cmp.Or(k.setParent(c, in, scope), checkKey(k.def, in, key), checkShorthands(k.def, in, nil)); err != nil {
+		return rest.Response{}, err
+	}
 	if k.def.Kind() == rest.KindCertificates {
 		completeSNIs(in, key.Value)
 	}
 
 	if key.Precondition, err = c.Precondition(); err != nil {
 		return rest.Response{}, err
-	}
-
-	if key.Value != "" {
-		warnIfPathOverrules(c, in, k.def.Schema.EndpointKey, key.Value)
 	}
 
 	w, err := c.Catalog().Upsert(c.Ctx, k.def, c.GuardCreate(key), scope, in)

@@ -135,7 +135,7 @@ var checks = map[check]struct {
 	falseCondition:   {advice, Warning, "Comparison never matches", "Correct the comparison."},
 	changedSecret:    {advice, Error, "Secret changed", "Store the secret as UTF-8 text, such as hex or base64."},
 	tracingOff:       {advice, Warning, "Tracing is off", "Set tracing_instrumentations = all on the data planes, and restart them."},
-	literalReference: {advice, Error, "Unresolved secret", "Make the reference the whole value of a referenceable field, and put any prefix into the secret."},
+	literalReference: {advice, Error, "Unresolved secret", ""},
 	duplicateRoute:   {advice, Warning, "Duplicate route", "Delete one of them, or change its conditions."},
 	literalPath: {
 		advice, Warning, "Path is not a pattern",

@@ -61,7 +61,7 @@ func (s *summary) inspectCondition(o schema.Object) {
 
 func (s *summary) reportMistakes(field string, review condition.Review) {
 	for _, m := range review.Mistakes {
-		s.reportWithFix(finding{falseCondition, "in its " + field + ", " + m.Message}, m.Fix)
+		s.refuse(field, finding{falseCondition, "in its " + field + ", " + m.Message}, m.Fix)
 	}
 }
 

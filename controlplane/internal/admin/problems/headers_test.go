@@ -30,7 +30,7 @@ func TestEditOfAGatewayHeaderIsNamed(t *testing.T) {
 			t.Fatal(err)
 		}
 		var s summary
-		s.applyRules(kinds.ByKind(kindPlugins).Schema, in)
+		s.applyRules(kinds.ByKind(kindPlugins).Schema, in, guardedFields{})
 		got := slices.DeleteFunc(s.findings, func(f finding) bool { return f.check != ignoredField })
 		want := []finding{{ignoredField, "it ignores a value of config." + test.path + ", because " + test.reason}}
 		if !slices.Equal(got, want) {

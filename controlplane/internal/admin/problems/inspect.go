@@ -14,8 +14,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/secretflow/flow"
 )
 
-const referencePrefix = "{vault://"
-
 type ref struct{ kind, id string }
 
 // summary is what the checks remember of an entity. It is immutable once inspect has returned it.
@@ -25,7 +23,9 @@ type summary struct {
 	// findings are the problems that depend on nothing but the entity.
 	findings []finding
 	// fixes holds what to change for those findings that the fix of their check does not suit.
-	fixes      map[finding]string
+	fixes map[finding]string
+	// refusals are the findings that a write may not add.
+	refusals   []refusal
 	references []reference
 	groups     []group
 	validity   *validity
@@ -103,7 +103,7 @@ func (c *Checker) isChecked(kind string, body []byte) bool {
 		entity.ConsumerGroups.Kind():
 		return body != nil
 	}
-	return bytes.Contains(body, []byte(referencePrefix))
+	return mayStandForSecret(body)
 }
 
 // needsInspection is like isChecked, but also finds the credentials that may break a rule.
@@ -154,8 +154,9 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		return s, o
 	}
 
+	guarded := guardsOf(c.o.Plugins, def, o)
 	if r.kind == kindPlugins || o["consumer"] == nil || mayBreakRules(def.Schema, body) { // credentials are too many to keep all their references
-		s.applyRules(def.Schema, o)
+		s.applyRules(def.Schema, o, guarded)
 	}
 	if c.o.Stateless {
 		for _, what := range s.storedState {
@@ -197,9 +198,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 	if def.Hints != nil {
 		s.addHints(def, o)
 	}
-	if bytes.Contains(body, []byte(referencePrefix)) {
-		s.findReferences(def.Schema.FieldsOf(o), o, "")
-	}
+	s.inspectSecrets(def.Schema, o, guarded)
 	return s, o
 }
 
@@ -213,41 +212,6 @@ func (s *summary) addHints(def *entity.Def, o schema.Object) {
 			hint = field + " is slow, outdated or ambiguous; the response to a write of it has the details"
 		}
 		s.report(riskyPattern, "%s", hint)
-	}
-}
-
-// findReferences reports the fields of a record that have a vault reference that no data plane resolves.
-func (s *summary) findReferences(fields []schema.Field, record schema.Object, prefix string) {
-	for i := range fields {
-		f := &fields[i]
-		s.findReferencesIn(f, record[f.Name], prefix+f.Name)
-	}
-}
-
-func (s *summary) findReferencesIn(f *schema.Field, value any, path string) {
-	if f == nil {
-		return
-	}
-
-	switch v := value.(type) {
-	case schema.Object:
-		s.findReferences(f.Fields, v, path+".")
-		for _, element := range v {
-			s.findReferencesIn(f.Values, element, path) // the keys of a map can be secret
-		}
-	case []any:
-		for _, element := range v {
-			s.findReferencesIn(f.Elements, element, path)
-		}
-	case string:
-		switch {
-		case !strings.Contains(v, referencePrefix), strings.Contains(v, "kong.vault"): // Lua resolves its own
-		case !f.Referenceable:
-			s.report(literalReference, "%s is not referenceable, so its vault reference is used literally", path)
-		case !schema.IsReference(v):
-			s.report(literalReference, "%s has a vault reference inside a longer string, which is used literally", path)
-		}
-		s.findings = slices.Compact(s.findings)
 	}
 }
 

@@ -21,6 +21,7 @@ type nameKind struct {
 
 var nameKinds = map[schema.NameKind]nameKind{
 	schema.NameText:         exactName(oddName),
+	schema.NameUser:         exactName(oddName, colonInUsername),
 	schema.NameGroup:        exactName(oddName, pastedJSON, listOfGroups, wildcard),
 	schema.NameHeader:       {oddName, []*mistake{listOfNames, wildcard, invalidHeader}},
 	schema.NameHeaderList:   {oddName, []*mistake{wildcardInHeaderList, invalidHeaderList}},
@@ -231,7 +232,8 @@ var (
 		"all of which counts as the name, so it does not match",
 		"Write only one name, without a value or a separator.",
 	}
-	moreThanHost = &mistake{
+	colonInUsername = &mistake{hasAny(":"), "which no client can send, because the first colon starts the password", "Remove the colon."}
+	moreThanHost    = &mistake{
 		hasMoreThanHost,
 		"which matches no host name, because those have no scheme, port or path",
 		"Write only the name, such as www.example.com.",

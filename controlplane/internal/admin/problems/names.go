@@ -71,14 +71,29 @@ func (w *ruleWalk) checkNamesIn(r *schema.Rule, n node, outer schema.Visibility,
 		}
 	case string:
 		c, m := mistakeIn(r, value, at.length == 1)
-		if m != nil && len(w.fixes) < maxNames {
-			w.reportName(c, m, n.path, shownName(r, value, visibility), at)
+		if m == nil {
+			return
+		}
+
+		f := nameFinding(c, m, n.path, shownName(r, value, visibility), at)
+		isRefused := m != shortPrefix && (r.Guards || w.isGuard(n)) // a short prefix matches more, not less
+		switch {
+		case isRefused && len(w.refusals) < maxNames:
+			w.refuse(n.path, f, m.fix)
+		case len(w.fixes) < maxNames:
+			w.reportWithFix(f, m.fix)
 		}
 	}
 }
 
-// reportName reports a mistake in the field at path. name is "" if it may be secret.
-func (s *summary) reportName(c check, m *mistake, path, name string, at listPlace) {
+// isGuard reports whether a field denies by name, or belongs to a credential.
+func (w *ruleWalk) isGuard(n node) bool {
+	denies := func(r *activeRule) bool { return r.Type == schema.RuleDenial && r.covers(n) }
+	return w.guarded.isCredential || slices.Contains(w.guarded.denials, n.path) || slices.ContainsFunc(w.rules, denies)
+}
+
+// nameFinding describes a mistake in the field at path. name is "" if it may be secret.
+func nameFinding(c check, m *mistake, path, name string, at listPlace) finding {
 	described := "a value"
 	if name != "" {
 		described = strconv.Quote(name)
@@ -90,7 +105,7 @@ func (s *summary) reportName(c check, m *mistake, path, name string, at listPlac
 	if m == patternAsPrefix {
 		f.message = fmt.Sprintf("the path %s %s", name, m.effect)
 	}
-	s.reportWithFix(f, m.fix)
+	return f
 }
 
 func nameIn(r *schema.Rule, value string) string {
@@ -156,6 +171,21 @@ func hasOddName(r schema.Rule, body []byte) bool {
 			if _, m := mistakeIn(&r, value.Str, len(values) == 1); m != nil {
 				return true
 			}
+		}
+	}
+	return false
+}
+
+// hasOddNameIn is hasOddName for all rules of a decoded entity, whose names are top-level strings.
+func hasOddNameIn(of *schema.Schema, o schema.Object) bool {
+	for i := range of.Rules {
+		r := &of.Rules[i]
+		isOdd := func(field string) bool {
+			_, m := mistakeIn(r, schema.GetString(o, field), false)
+			return m != nil
+		}
+		if r.Type == schema.RuleName && slices.ContainsFunc(r.Fields, isOdd) {
+			return true
 		}
 	}
 	return false

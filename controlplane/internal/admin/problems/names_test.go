@@ -120,7 +120,7 @@ func TestNamesAreQuotedOnlyIfPublic(t *testing.T) {
 			for _, value := range []string{damaged, damaged + ":a", "a:" + damaged, "/a?" + damaged} {
 				o := assign(root, schema.Object{"name": s.name}, at, nestedIn(elementField(fieldAt(root, at)), value)).(schema.Object)
 				var found summary
-				found.applyRules(s.of, o)
+				found.applyRules(s.of, o, guardedFields{})
 
 				masked, _ := mask.Entity(s.of, o)
 				if strings.Contains(fmt.Sprint(found.findings), "s3cr3t") && !strings.Contains(fmt.Sprint(masked), "s3cr3t") {
@@ -148,6 +148,7 @@ func TestMistakesOfEachKind(t *testing.T) {
 	tested := map[*mistake]bool{}
 	all := map[schema.NameKind]samples{
 		schema.NameText: {nil: {"a, b *", "{vault://env/a b }"}, lineBreak: {"key\n"}, outerSpace: {" a", "a\t", "a\u00a0"}},
+		schema.NameUser: {nil: {"ann@a.test", "Ann Lee"}, colonInUsername: {"a:b"}},
 		schema.NameGroup: {
 			nil:          {"Domain Admins", "cn=a,ou=b", "Acme, Inc.", "https://idp.test/realms/a"},
 			listOfGroups: {"banned,other", "a, b"},

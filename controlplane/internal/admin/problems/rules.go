@@ -14,7 +14,8 @@ import (
 // ruleWalk applies the rules that schemas declare to one entity.
 type ruleWalk struct {
 	*summary
-	entity node
+	entity  node
+	guarded guardedFields
 	// rules are the field rules of the enclosing records, outermost first. Only rules whose clauses hold are included.
 	rules []*activeRule
 	// otherDefaults holds Hints.OtherDefaults by full path.
@@ -32,9 +33,9 @@ type activeRule struct {
 }
 
 // applyRules records the findings, references and needs that follow from an entity's schema.
-func (s *summary) applyRules(of *schema.Schema, o schema.Object) {
+func (s *summary) applyRules(of *schema.Schema, o schema.Object, g guardedFields) {
 	root := node{field: rootField(of, o), value: o}
-	w := ruleWalk{summary: s, entity: root, otherDefaults: map[string][]any{}}
+	w := ruleWalk{summary: s, entity: root, guarded: g, otherDefaults: map[string][]any{}}
 	w.walk(root)
 }
 

@@ -337,7 +337,7 @@ func TestPluginExamplesAreQuiet(t *testing.T) {
 			t.Fatal(err)
 		}
 		var s summary
-		s.applyRules(of, in)
+		s.applyRules(of, in, guardedFields{})
 		if len(s.findings) > 0 {
 			t.Errorf("the example of %s has the problems %v", p.Name, s.findings)
 		}

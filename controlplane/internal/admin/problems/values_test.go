@@ -18,7 +18,7 @@ func TestRiskyValuesAreQuietOnceCorrected(t *testing.T) {
 			t.Fatal(err)
 		}
 		var s summary
-		s.applyRules(kinds.ByKind(kindPlugins).Schema, o)
+		s.applyRules(kinds.ByKind(kindPlugins).Schema, o, guardedFields{})
 		s.inspectIgnoredInput(o, plugins.Bundled().Declared(plugin))
 		return s.findings
 	}

@@ -144,10 +144,10 @@ func (c *Call) decodeByMediaType(s *schema.Schema, stored schema.Object) (schema
 	switch media {
 	case mediaJSON:
 		in, err := decodeJSONObject(body)
-		if err == nil {
-			c.warnOfRepeatedKeys(body)
+		if err != nil {
+			return nil, err
 		}
-		return in, err
+		return in, refuseRepeatedKey(body)
 	case MediaForm:
 		c.input.form = body
 		if HasTooManyArguments(string(body)) {
@@ -159,8 +159,7 @@ func (c *Call) decodeByMediaType(s *schema.Schema, stored schema.Object) (schema
 		if err != nil {
 			return nil, err
 		}
-		c.warnOfRepeatedParts(pairs)
-		return decodeForm(s, schema.LastPairs(pairs), stored)
+		return decodeForm(s, pairs, stored)
 	}
 
 	return schema.Object{}, nil
@@ -262,7 +261,7 @@ func (c *Call) DecodeJSON(limit int64, into any) error {
 	if len(bytes.TrimSpace(body[d.InputOffset():])) > 0 {
 		return NewError(http.StatusBadRequest, MsgInvalidJSON)
 	}
-	return nil
+	return refuseRepeatedKey(body)
 }
 
 // CheckLength refuses a body that is declared to be larger than limit. Call it before reading.

@@ -1,11 +1,6 @@
 package rest
 
-import (
-	"strings"
-
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/hint"
-	"github.com/sluice-gateway/sluice/shared/schema"
-)
+import "strings"
 
 // HeaderWarning carries warnings about a write, one per header line.
 const HeaderWarning = "X-Sluice-Warning"
@@ -27,24 +22,6 @@ func HeaderSafe(s string) string {
 func (c *Call) warnOfIgnored(parameters []string) {
 	if len(parameters) > 0 {
 		c.Writer.Header().Add(HeaderWarning, HeaderSafe("ignored query parameters: "+strings.Join(parameters, ", ")))
-	}
-}
-
-// warnOfRepeatedKeys warns of the keys that an object in a JSON body has twice.
-func (c *Call) warnOfRepeatedKeys(body []byte) {
-	for _, path := range hint.RepeatedKeys(body) {
-		c.Warn(schema.Shorten(strings.Join(hint.Steps(path), ".")) + ": " + hint.Repeated)
-	}
-}
-
-// warnOfRepeatedParts warns of the names that a multipart form has with several values.
-func (c *Call) warnOfRepeatedParts(pairs []schema.Pair) {
-	counts := map[string]int{}
-	for _, p := range pairs {
-		counts[p.Name]++
-		if counts[p.Name] == 2 {
-			c.Warn(schema.Shorten(p.Name) + ": given more than once; in a multipart form the last value wins. For a list, number them: NAME[1], NAME[2]")
-		}
 	}
 }
 

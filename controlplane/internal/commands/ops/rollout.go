@@ -55,7 +55,6 @@ func (c Rollouts) Start(ctx context.Context, request *declarative.Files, message
 	for i, line := range v.Warnings {
 		v.Warnings[i] = config.Locate(line)
 	}
-	v.Warnings = append(request.Warnings(), v.Warnings...)
 	v.Print(messages)
 	err := c.callAndPrint(ctx, http.MethodPost, "", json.RawMessage(request.JSON))
 	return locateInRollout(request, err)

@@ -96,9 +96,6 @@ func (s Sync) preview(ctx context.Context) (*syncPlan, error) {
 	}
 
 	s.explainMissingEffect(p)
-	for _, line := range files.Warnings() {
-		header.Add(rest.HeaderWarning, line)
-	}
 	s.reportWarnings(p, header, files.Locate)
 	return p, nil
 }

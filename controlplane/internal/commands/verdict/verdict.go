@@ -73,11 +73,7 @@ func OfInput(ctx context.Context, in *declarative.Input, change problems.Change,
 		ctx = bulk.WithOrigins(ctx)
 	}
 
-	v, err := Of(in.WithTeams(ctx), document, change, load)
-	if len(v.Errors) == 0 {
-		v.Warnings = append(in.Warnings(), v.Warnings...)
-	}
-	return v, err
+	return Of(in.WithTeams(ctx), document, change, load)
 }
 
 // Locate adds the file and line to each error and warning.

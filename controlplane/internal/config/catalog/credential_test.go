@@ -81,15 +81,16 @@ func TestHashedKeyChangesOnlyWhenGiven(t *testing.T) {
 	}
 }
 
-func TestUnusableKeyIsRefusedExceptAtStartup(t *testing.T) {
+func TestUnusableKeyIsRefused(t *testing.T) {
 	w := newFixture(t)
 	for key, want := range map[string]string{`null`: "is empty", `"{vault://env/key}"`: "not resolved"} {
 		w.load(annWithKey(`"working"`))
 		if _, err := w.Declare(t.Context(), w.document(annWithKey(key))); !strings.Contains(refusal(err), want) {
 			t.Errorf("key %s: got the refusal %q, want %q", key, refusal(err), want)
 		}
-		if _, err := w.Declare(bulk.ForStartupFile(t.Context()), w.document(annWithKey(key))); err != nil {
-			t.Errorf("key %s at startup: %v", key, err)
+		admitsNobody := key == "null"
+		if _, err := w.Declare(bulk.ForStartupFile(t.Context()), w.document(annWithKey(key))); (err == nil) != admitsNobody {
+			t.Errorf("key %s at startup: got %v, want success only for a key that admits nobody", key, err)
 		}
 	}
 }
@@ -179,7 +180,9 @@ func TestStoredVaultReferenceIsNotHashedAndStaysEditable(t *testing.T) {
 	const reference = "{vault://env/key}"
 	w := newFixture(t)
 	w.reopen(catalog.Options{Plugins: plugins.Bundled().Set, HashAPIKeys: true})
-	if _, err := w.Declare(bulk.ForStartupFile(t.Context()), w.document(annWithKey(`"`+reference+`"`))); err != nil {
+	export := w.document(annWithKey(`"` + reference + `", "id": "0b0b0b0b-0000-4000-8000-000000000001"`))
+	export.Stored = true
+	if _, err := w.Declare(t.Context(), export); err != nil {
 		t.Fatal(err)
 	}
 	stored, _ := w.storedAPIKey()

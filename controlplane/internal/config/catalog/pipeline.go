@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/conflict"
@@ -54,6 +55,7 @@ func (w *entityWrite) run() error {
 		(*entityWrite).checkCredential,
 		(*entityWrite).checkHeaderFields,
 		(*entityWrite).checkRouteSize,
+		(*entityWrite).checkMistakes,
 		w.hooks.checkName,
 		(*entityWrite).checkNewID,
 		w.hooks.checkInput,
@@ -125,6 +127,14 @@ func (w *entityWrite) validate() (err error) {
 func (w *entityWrite) checkNotExpired() error { return validate.NotExpired(w.k, w.out, w.stored) }
 
 func (w *entityWrite) checkRouteSize() error { return validate.RouteSize(w.k, w.out, w.stored) }
+
+// checkMistakes rejects what the entity cannot have been meant to say.
+func (w *entityWrite) checkMistakes() error {
+	return cmp.Or(
+		w.c.validator.Mistakes(w.k, w.in, w.out, w.stored),
+		conflict.CheckScope(w.c.view, w.tx, w.k, w.out, w.stored),
+	)
+}
 
 // checkNewID rejects a new entity whose ID is in use under another name or in another workspace.
 func (w *entityWrite) checkNewID() error {

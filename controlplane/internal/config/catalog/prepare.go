@@ -33,3 +33,12 @@ func (c *Catalog) Prepare(def *entity.Def, in, stored schema.Object) (schema.Obj
 	}
 	return o, c.validator.SettleKey(k, schema.Declare, in, o, stored)
 }
+
+// CheckMistakes rejects a result of Prepare that has one of Options.Mistakes, unless previous, which may be nil, has it too.
+func (c *Catalog) CheckMistakes(def *entity.Def, in, prepared, previous schema.Object) error {
+	k, err := c.kind(def)
+	if err != nil {
+		return err
+	}
+	return k.Mask(c.validator.Mistakes(k, in, prepared, previous), in)
+}

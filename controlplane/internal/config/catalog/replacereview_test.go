@@ -11,7 +11,6 @@ func TestDocumentWarnsOfCredentialsThatDoNotWorkAsWritten(t *testing.T) {
 	const created = "+ann +keyauth_credentials"
 	newFixture(t).checkSyncs([]syncCase{
 		{name: "shell variable", document: key(`"key": "a-${KEY}"`), want: created, warning: "key: ${KEY} is not expanded"},
-		{name: "Helm value", document: key(`"key": "{{ .Values.key }}"`), want: created, warning: "is not expanded"},
 		{name: "variable in a list", document: key(`"key": "k", "tags": ["${TEAM}"]`), want: created, warning: "tags: ${TEAM}"},
 		{name: "expired", document: key(`"key": "k", "expires_at": 1`), want: "+ann", warning: "left out"},
 		{name: "expires a stored key", stored: key(`"key": "k"`), document: key(`"key": "k", "expires_at": 1`), want: "~keyauth_credentials"},

@@ -28,6 +28,7 @@ func TestOverriddenGuardsAreThoseOfAScan(t *testing.T) {
 		o := schema.Object{"service": s.Service, "route": s.Route, "consumer": s.Consumer, "consumer_group": s.ConsumerGroup}
 		maps.DeleteFunc(o, func(_ string, name any) bool { return name == "" })
 		o["name"] = "request-termination"
+		o["tags"] = []any{"allow-wrong_reference"} // its route may have another service
 		return s, o
 	}
 	agree := func(a, b string) bool { return a == "" || b == "" || a == b }

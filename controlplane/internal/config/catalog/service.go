@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/query"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/hashmemo"
@@ -34,6 +35,9 @@ type Options struct {
 	// Check verifies that a data plane could load a plugin entity, given in its stored form. Its error
 	// becomes a violation of the config field. If nil, all plugins are accepted.
 	Check func(plugin schema.Object) error
+	// Mistakes returns the values of a valid entity that a write may not set. proof is the path of the field against
+	// which a client's proof is checked, or "". Mistakes may be nil.
+	Mistakes func(def *entity.Def, o schema.Object, proof string) []reject.Mistake
 	// CanRefuse reports whether a plugin can deny a request. If it is nil, all can.
 	CanRefuse func(plugin string) bool
 	// OnConfirm is called after a document has confirmed the store; see store.Info.Confirms. It returns the position
@@ -105,6 +109,7 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 		Kinds:            o.Kinds,
 		Dialect:          o.Dialect,
 		Check:            o.Check,
+		Mistakes:         o.Mistakes,
 		RequireTLSVerify: o.RequireTLSVerify,
 		HashAPIKeys:      o.HashAPIKeys,
 	})

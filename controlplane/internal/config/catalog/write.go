@@ -36,27 +36,11 @@ func (c *Catalog) write(ctx context.Context, verb string, def *entity.Def, reque
 	result.Position, err = c.updateWithValidation(ctx, store.Info{Summary: verb + " " + k.Name}, func(c *Catalog, tx store.WriteTx) error {
 		w := c.newWrite(tx, k, request)
 		err := w.run()
-		if err == nil {
-			c.warnOfOverruled(ctx, tx, k, request.in, w.out)
-		}
 		result.Before = w.before
 		result.Entity = w.after
 		return w.maskError(ctx, err)
 	})
 	return result, err
-}
-
-// warnOfOverruled warns of each reference in the input whose members name different entities.
-func (c *Catalog) warnOfOverruled(ctx context.Context, tx store.Tx, k *model.Kind, in, out schema.Object) {
-	for _, r := range k.Foreign {
-		warning := r.Target.Overruled(in[r.Field], model.RefID(out, r.Field), func(field, value string) string {
-			id, _ := c.view.LookupIDByField(tx, r.Target, field, value) // a missing entity differs too
-			return id
-		})
-		if warning != "" {
-			c.clientOf(ctx).Warn(r.Field + ": " + warning)
-		}
-	}
 }
 
 // applyKey copies the key and scope of an upsert into the input.
@@ -104,6 +88,14 @@ func (c *Catalog) resolveReferences(tx store.Tx, k *model.Kind, in schema.Object
 	out := schema.Clone(in)
 	var missing reject.UnresolvedRefs
 	for _, r := range k.Foreign {
+		contradiction := r.Target.Contradiction(in[r.Field], func(field, value string) string {
+			id, _ := c.view.LookupIDByField(tx, r.Target, field, value) // what is missing contradicts nothing
+			return id
+		})
+		if contradiction != "" {
+			return nil, schema.Violate(r.Field, contradiction)
+		}
+
 		ref, ok := out[r.Field].(schema.Object)
 		if id, _ := ref["id"].(string); !ok || model.IsUUID(id) {
 			continue

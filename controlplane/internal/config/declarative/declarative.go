@@ -199,6 +199,7 @@ func (s *Service) parseAndDeclare(ctx context.Context, document io.Reader, o dec
 		Migration:       s.keep != nil,
 		InventedIDs:     f.inventedIDs,
 		Parents:         f.parents,
+		Contradictions:  f.contradictions,
 		Warn:            f.warnOfEntity,
 		KeepExistingIDs: f.info.keepExistingIDs,
 		ForcedIDs:       f.info.forcedIDs,

@@ -1,6 +1,7 @@
 package declarative
 
 import (
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -10,23 +11,40 @@ const maxDropped = 8
 
 // Dropped calls report for the input of a write that the stored entity does not show, such as the query of a
 // service's URL. whole is the written entity if that is known, and otherwise the input.
-func Dropped(def *entity.Def, sent, whole schema.Object, report func(path, warning string)) {
+func Dropped(def *entity.Def, sent, whole schema.Object, report func(schema.LostValue)) {
 	def.Schema.Overruled(sent, whole, report)
 	if def.Dropped == nil {
 		return
 	}
 	if field, warning := def.Dropped(sent, whole); field != "" {
-		report(field, warning)
+		report(schema.LostValue{Path: field, Reason: warning})
 	}
 }
 
-// warnOfDropped reports what is dropped from an entity. fields is given with the document's defaults.
-func (f *flattener) warnOfDropped(def *entity.Def, given, fields schema.Object, at *pathNode) {
-	Dropped(def, fields, fields, func(path, warning string) {
-		isDefault := given[path] == nil && f.info.defaults[def.Kind()][path] != nil
-		if !isDefault && f.dropped < maxDropped {
+// reviewDropped warns of what is dropped from an entity, except for a contradicted value, which it returns. fields is
+// given with the document's defaults.
+func (f *flattener) reviewDropped(def *entity.Def, given, fields schema.Object, at *pathNode) (contradiction schema.LostValue) {
+	Dropped(def, fields, fields, func(lost schema.LostValue) {
+		isDefault := given[lost.Path] == nil && f.info.defaults[def.Kind()][lost.Path] != nil
+		switch {
+		case isDefault:
+		case lost.Contradicted:
+			contradiction = lost
+		case f.dropped < maxDropped:
 			f.dropped++
-			f.warn(append(at.path(), path), warning)
+			f.warn(append(at.path(), lost.Path), lost.Reason)
 		}
 	})
+	return contradiction
+}
+
+// noteContradiction keeps the result of reviewDropped for the entity that was added last.
+func (f *flattener) noteContradiction(def *entity.Def, lost schema.LostValue) {
+	if !lost.Contradicted {
+		return
+	}
+	if f.contradictions == nil {
+		f.contradictions = map[review.Origin]schema.LostValue{}
+	}
+	f.contradictions[review.Origin{Kind: def.Kind(), Index: f.Len(def.Kind()) - 1}] = lost
 }

@@ -129,6 +129,9 @@ func mergeFiles(ctx context.Context, names []string, merge mergeFunc) (*Files, e
 		if err := source.read(ctx, codec); err != nil {
 			return nil, source.locateSyntaxError(err)
 		}
+		if err := source.repeatedError(); err != nil {
+			return nil, err
+		}
 		sources = append(sources, source)
 	}
 	return merge(sources)

@@ -26,7 +26,7 @@ type flattener struct {
 	configs     schema.Object // _plugin_configs
 	transform   any           // _transform, or nil
 	reported    []string      // the password problems so far
-	dropped     int           // the warnings of warnOfDropped so far
+	dropped     int           // the warnings of reviewDropped so far
 	deprecated  []string      // the messages of warnOfDeprecated so far
 	info        deckInfo
 	teams       []teamPart              // nil unless OpenTeams found several
@@ -44,6 +44,8 @@ type flattener struct {
 	sampler     *sampler                // nil for a small document and in a migration
 	// parents is bulk.Declaration.Parents.
 	parents map[review.Origin]bulk.Parent
+	// contradictions is bulk.Declaration.Contradictions.
+	contradictions map[review.Origin]schema.LostValue
 	// count is the number of entities, and kinds lists their kinds. Done sets both.
 	count int
 	kinds []string
@@ -77,7 +79,7 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 		f.errs["_format_version"] = "expected one of: 1.1, 2.1, 3.0"
 	}
 
-	f.warnOfRepeated()
+	f.refuseRepeated()
 	f.configs, _ = top["_plugin_configs"].(schema.Object)
 	f.transform = top["_transform"]
 	liftDumpMark(top)
@@ -229,7 +231,7 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 	if err := f.checkLimits(fields, at); err != nil {
 		return err
 	}
-	f.warnOfDropped(def, given, fields, at)
+	contradiction := f.reviewDropped(def, given, fields, at)
 
 	if len(order) > 0 {
 		known := isID(fields["id"])
@@ -255,6 +257,9 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 
 	before := f.order
 	f.add(def, fields, added, at)
+	if f.order > before {
+		f.noteContradiction(def, contradiction)
+	}
 	if outer != nil && f.order > before {
 		f.noteParent(def, given, outer)
 	}

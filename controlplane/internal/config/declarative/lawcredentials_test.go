@@ -165,7 +165,7 @@ func TestMisspelledSkipDeletesNothing(t *testing.T) {
 
 func TestUnusableCredentialsOfAnEarlierReleaseStillLoad(t *testing.T) {
 	g := newGateway(t, nil)
-	const document = formatLine + "consumers: [{username: c, keyauth_credentials: [{key: null}], jwt_secrets: [{key: k, secret: '{vault://env/x}'}]}]"
+	const document = formatLine + "consumers: [{username: c, keyauth_credentials: [{key: null}], jwt_secrets: [{key: k, secret: null}]}]"
 	_, _, err := g.Load(bulk.ForStartupFile(g.context()), "", g.encode(document), "", false)
 	g.check(err)
 	g.wantWarning("this credential does not work as intended")

@@ -74,8 +74,8 @@ type documentSource struct {
 	bytes int
 	// large is set once the document is too large to parse at once.
 	large bool
-	// repeated holds the paths of the first keys that a JSON object has twice.
-	repeated []docPath
+	// repeated is the path of the first key that a JSON object has with two values, or nil.
+	repeated docPath
 }
 
 func (s *documentSource) Read(p []byte) (int, error) {

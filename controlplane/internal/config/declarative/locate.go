@@ -23,7 +23,7 @@ type sourceFile struct {
 	unexpanded []byte
 	top        schema.Object
 	// repeated is documentSource.repeated.
-	repeated []docPath
+	repeated docPath
 	// root is the path of top in the file.
 	root []string
 	// tree has the line numbers. It is slow to build, so it is nil until a message needs it.

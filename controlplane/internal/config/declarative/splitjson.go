@@ -87,7 +87,7 @@ func (j *jsonSplitter) readObject(text []byte, depth int) (_ []byte, separate sc
 	}
 
 	text = append(text, '{')
-	counts := map[string]int{}
+	values := map[string][]byte{}
 	for first := true; ; first = false {
 		token, err := j.tokens.ReadToken()
 		if err != nil || token.Kind() == '}' {
@@ -100,12 +100,8 @@ func (j *jsonSplitter) readObject(text []byte, depth int) (_ []byte, separate sc
 		name := token.String()
 		text, _ = jsontext.AppendQuote(text, name) // the decoder has checked its UTF-8
 
-		counts[name]++
-		if counts[name] == 2 && !hint.IsComment(name) {
-			j.source.noteRepeated(j.path, name)
-		}
-
 		var large any
+		from := len(text)
 		j.path = append(j.path, name)
 		if text, large, err = j.readMember(append(text, ':'), name, depth); err != nil {
 			return nil, nil, err
@@ -115,7 +111,12 @@ func (j *jsonSplitter) readObject(text []byte, depth int) (_ []byte, separate sc
 			return nil, nil, errPieceBytes
 		}
 
-		delete(separate, name) // the last duplicate key wins
+		earlier, isRepeated := values[name]
+		values[name] = text[from:]
+		isSame := large == nil && separate[name] == nil && bytes.Equal(earlier, values[name])
+		if isRepeated && !isSame && !hint.IsComment(name) {
+			j.source.noteRepeated(j.path, name)
+		}
 		if large != nil {
 			if separate == nil {
 				separate = schema.Object{}

@@ -8,24 +8,24 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Repeated is the warning about a key that an object has more than once.
-const Repeated = "given more than once; the last value wins, and the others are ignored. Merge them into one"
+// Repeated is the error about a key that an object has with two values.
+const Repeated = "given more than once; merge the values into one"
 
 // IsComment reports whether a key is one that may be repeated, because its value is ignored anyway.
 func IsComment(key string) bool { return key == "_comment" || key == "_ignore" }
 
-// RepeatedKeys returns the paths of up to Max keys that occur more than once in an object of a JSON text. A path
-// has strings for keys, and ints from 0 for indexes.
-func RepeatedKeys(text []byte) (paths [][]any) {
+// RepeatedKey returns the path of the first key that an object of a JSON text has with two different values, or nil.
+// A path has strings for keys, and ints from 0 for indexes.
+func RepeatedKey(text []byte) []any {
 	if jsontext.Value(text).IsValid() { // valid JSON has no repeated keys
 		return nil
 	}
-	f := repeatFinder{tokens: jsontext.NewDecoder(bytes.NewBuffer(slices.Clip(text)), jsontext.AllowDuplicateNames(true))}
+	f := repeatFinder{text: text, tokens: jsontext.NewDecoder(bytes.NewBuffer(slices.Clip(text)), jsontext.AllowDuplicateNames(true))}
 	_ = f.readValue() // decoding reports the error
 	return f.found
 }
 
-// Steps returns a path of RepeatedKeys as texts, with indexes from 1.
+// Steps returns a path of RepeatedKey as texts, with indexes from 1.
 func Steps(path []any) []string {
 	steps := make([]string, len(path))
 	for i, step := range path {
@@ -38,9 +38,10 @@ func Steps(path []any) []string {
 }
 
 type repeatFinder struct {
+	text   []byte
 	tokens *jsontext.Decoder
 	path   []any
-	found  [][]any
+	found  []any
 }
 
 func (f *repeatFinder) readValue() error {
@@ -50,7 +51,7 @@ func (f *repeatFinder) readValue() error {
 		return err
 	}
 
-	counts := map[string]int{}
+	values := map[string][]byte{}
 	for i := 0; f.tokens.PeekKind() != '}' && f.tokens.PeekKind() != ']'; i++ {
 		var step any = i
 		if start == '{' {
@@ -58,17 +59,21 @@ func (f *repeatFinder) readValue() error {
 			if err != nil {
 				return err
 			}
-			key := token.String()
-			step = key
-			counts[key]++
-			if counts[key] == 2 && !IsComment(key) && len(f.found) < Max {
-				f.found = append(f.found, append(slices.Clone(f.path), key))
-			}
+			step = token.String()
 		}
 
 		f.path = append(f.path, step)
+		from := f.tokens.InputOffset()
 		if err := f.readValue(); err != nil {
 			return err
+		}
+		if key, isKey := step.(string); isKey && !IsComment(key) {
+			value := bytes.TrimLeft(f.text[from:f.tokens.InputOffset()], ": \t\r\n")
+			earlier, isRepeated := values[key]
+			if isRepeated && !bytes.Equal(earlier, value) && f.found == nil {
+				f.found = slices.Clone(f.path)
+			}
+			values[key] = value
 		}
 		f.path = f.path[:len(f.path)-1]
 	}

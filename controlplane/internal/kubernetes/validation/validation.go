@@ -27,10 +27,28 @@ type Validator struct {
 	Kinds   *entity.Kinds
 }
 
-// Validate implements graph.Options.Validate.
+// Validate implements graph.Options.Validate for objects that are new to the gateway.
 func (v Validator) Validate(e graph.Entity) error {
+	prepared, err := v.Prepare(e, nil)
+	if err != nil {
+		return err
+	}
+	return v.CheckMistakes(e, prepared, nil)
+}
+
+// ValidateServed is Validate for objects that may be served already. It leaves CheckMistakes to the write.
+func (v Validator) ValidateServed(e graph.Entity) error {
 	_, err := v.Prepare(e, nil)
 	return err
+}
+
+// CheckMistakes applies catalog.Catalog.CheckMistakes to a result of Prepare. It leaves out routes, whose expressions
+// are generated.
+func (v Validator) CheckMistakes(e graph.Entity, prepared, previous schema.Object) error {
+	if e.Kind == "routes" {
+		return nil
+	}
+	return v.Redact(e, v.Catalog.CheckMistakes(v.Kinds.ByKind(e.Kind), e.Fields, prepared, previous))
 }
 
 // Prepare returns the stored form of an entity. stored is the entity that it replaces, or nil.

@@ -55,22 +55,6 @@ func unescape(s string) string {
 	return string(out)
 }
 
-// LastPairs keeps the last value of each name, which is how Kong reads multipart
-// forms.
-func LastPairs(pairs []Pair) []Pair {
-	last := make(map[string]int, len(pairs))
-	for i, p := range pairs {
-		last[p.Name] = i
-	}
-	out := make([]Pair, 0, len(last))
-	for i, p := range pairs {
-		if last[p.Name] == i {
-			out = append(out, p)
-		}
-	}
-	return out
-}
-
 // maxNameParts is the maximum nesting depth of a field name.
 const maxNameParts = 64
 

@@ -4,24 +4,17 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/conflict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/hint"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // This file finds what a valid entity of a document may do by accident.
-
-var (
-	// shellVariable matches only upper-case names, because rewrites and nginx directives have variables of their own.
-	shellVariable = regexp.MustCompile(`\$\{([A-Z_][A-Z0-9_]*)(:?[-?=][^}]*)?\}`)
-	// placeholder is a whole value that a shell, Compose, Kubernetes or Helm would replace.
-	placeholder = regexp.MustCompile(`^(\$[A-Z_][A-Z0-9_]+|\$\{.+\}|\$\(\w+\)|\{\{.+\}\})$`)
-)
 
 // review refuses an entity or warns of it.
 func (r *replacer) review(k *model.Kind, p *pendingEntity) error {
@@ -33,7 +26,16 @@ func (r *replacer) review(k *model.Kind, p *pendingEntity) error {
 	r.noteMove(k, p)
 	r.warnOfVariables(k, p)
 	r.warnOfUnseenKey(k, p)
-	return cmp.Or(r.checkSelection(k, p), r.checkCopy(k, p), r.checkCustomer(k, p), r.checkCredential(k, p), r.checkHeaderFields(k, p), r.checkRouteSize(k, p))
+	return cmp.Or(
+		r.checkSelection(k, p),
+		r.checkCopy(k, p),
+		r.checkCustomer(k, p),
+		r.checkCredential(k, p),
+		r.checkHeaderFields(k, p),
+		r.checkRouteSize(k, p),
+		r.checkContradictions(k, p),
+		p.mistake,
+	)
 }
 
 // warnOfNewID reports an entity that replaces a stored entity with the same name but another ID.
@@ -52,18 +54,15 @@ func (r *replacer) warnOfNewID(k *model.Kind, p *pendingEntity) {
 	}
 }
 
+// warnOfVariables reports a shell's variable in any field. checkMistakes has refused a new one in a secret.
 func (r *replacer) warnOfVariables(k *model.Kind, p *pendingEntity) {
-	const format = `%s: %s is not expanded, so that text is the value; for a variable, write ${{ env "DECK_NAME" }}`
-	proof := k.ProofField(p.out)
-	if secret := schema.GetString(p.given, proof); placeholder.MatchString(secret) && !shellVariable.MatchString(secret) {
-		r.warnings.Add(originAt(k, p.index), format, proof, "what looks like a variable")
-	}
 	if !p.hasVariable {
 		return
 	}
 	eachText(p.given, "", func(path, text string) {
-		if found := shellVariable.FindStringSubmatch(text); found != nil {
-			r.warnings.Add(originAt(k, p.index), format, schema.Shorten(path), "${"+schema.Shorten(found[1])+"}")
+		if name := hint.ShellVariable(text); name != "" {
+			const format = `%s: ${%s} is not expanded, so that text is the value; for a variable, write ${{ env "DECK_NAME" }}`
+			r.warnings.Add(originAt(k, p.index), format, schema.Shorten(path), schema.Shorten(name))
 		}
 	})
 }

@@ -27,6 +27,9 @@ type pendingEntity struct {
 	out         schema.Object
 	body        []byte
 	err         error // why it was rejected
+	// mistake is the result of checkMistakes, and contradictions are the fields that the input gives two values.
+	mistake        error
+	contradictions []schema.LostValue
 }
 
 // Limits on the number and total size of the entities that are processed together.
@@ -216,6 +219,7 @@ func (r *replacer) validateEntity(k *model.Kind, p *pendingEntity) (err error) {
 	if r.sync != nil && differsOnlyByDialect(k, p.out, p.stored) {
 		p.out = p.stored
 	}
+	p.mistake = r.checkMistakes(k, p)
 	p.body, err = k.Schema.Encode(p.out)
 	return err
 }

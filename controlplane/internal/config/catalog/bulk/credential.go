@@ -9,8 +9,8 @@ import (
 
 type startupKey struct{}
 
-// ForStartupFile returns a context in which an unusable credential is only a warning. Earlier releases started
-// with such a file, and one credential must not stop a gateway.
+// ForStartupFile returns a context in which a credential that admits nobody is only a warning, because it must not stop
+// a gateway.
 func ForStartupFile(ctx context.Context) context.Context {
 	return context.WithValue(ctx, startupKey{}, true)
 }
@@ -18,7 +18,7 @@ func ForStartupFile(ctx context.Context) context.Context {
 // IsStartupFile reports whether a context comes from ForStartupFile.
 func IsStartupFile(ctx context.Context) bool { return ctx.Value(startupKey{}) != nil }
 
-// checkCredential rejects an unusable credential. It only warns for a startup file, for a credential that is already stored
+// checkCredential rejects an unusable credential. It only warns for an empty one in a startup file, for one that is already stored
 // that way, and for an exported credential that cannot displace a working one.
 func (r *replacer) checkCredential(k *model.Kind, p *pendingEntity) error {
 	path, why := k.UnusableField(p.in, p.out)
@@ -30,7 +30,8 @@ func (r *replacer) checkCredential(k *model.Kind, p *pendingEntity) error {
 	if r.isMigration && why == model.MsgSecretReference {
 		exported = false // the source gateway may have resolved the vault reference
 	}
-	if !unchanged && !exported && !r.isStartupFile {
+	isHarmlessAtStart := r.isStartupFile && why != model.MsgSecretReference
+	if !unchanged && !exported && !isHarmlessAtStart {
 		return schema.Violate(path, why)
 	}
 	r.warnings.Add(originAt(k, p.index), "%s: this credential does not work as intended: %s", path, why)

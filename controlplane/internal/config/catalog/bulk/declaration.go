@@ -30,6 +30,8 @@ type Declaration struct {
 	// Parents holds the parents of the nested entities whose own foreign field may name another entity. The key's Field
 	// is that field.
 	Parents map[review.Origin]Parent
+	// Contradictions holds, for the entities that give a field two values, the one that is lost.
+	Contradictions map[review.Origin]schema.LostValue
 	// KeepExistingIDs gives a declared ID only to an entity that the store lacks, unless the document depends on it.
 	KeepExistingIDs bool
 	// ForcedIDs are exempt from KeepExistingIDs.

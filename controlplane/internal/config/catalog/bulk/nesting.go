@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
@@ -30,7 +31,7 @@ func (r *replacer) applyParent(f model.Reference, index int, own any) (reference
 	return parent.Reference, true
 }
 
-// settleReference replaces a stale reference of an entity with its parent, and warns of a reference that disagrees
+// settleReference replaces a stale reference of an entity with its parent, and notes a reference that disagrees
 // with the parent or with itself.
 func (r *replacer) settleReference(f model.Reference, p *pendingEntity) {
 	own := p.given[f.Field]
@@ -53,18 +54,17 @@ func (r *replacer) settleReference(f model.Reference, p *pendingEntity) {
 		return
 	}
 
-	id, _ := r.resolveReference(f.Target, own)
-	if parentID, _ := r.resolveReference(f.Target, parent.Reference); isNested && parentID != id {
-		const format = "%s: %s wins over the entry's parent with %s, to which the entry does not belong. Remove this field, or move the entry"
-		r.warnings.Add(at, format, f.Field, describeWritten(f.Target, own), outer)
-	}
-
-	warning := f.Target.Overruled(own, id, func(field, value string) string {
+	reason := f.Target.Contradiction(own, func(field, value string) string {
 		other, _ := r.resolveReference(f.Target, schema.Object{field: value})
 		return other
 	})
-	if warning != "" {
-		r.warnings.Add(at, "%s: %s", f.Field, warning)
+
+	id, _ := r.resolveReference(f.Target, own)
+	if parentID, _ := r.resolveReference(f.Target, parent.Reference); isNested && parentID != id {
+		reason = fmt.Sprintf("has %s, but the entry is nested under the one with %s; remove this field, or move the entry", describeWritten(f.Target, own), outer)
+	}
+	if reason != "" {
+		p.contradictions = append(p.contradictions, schema.LostValue{Path: f.Field, Reason: reason, Contradicted: true})
 	}
 }
 

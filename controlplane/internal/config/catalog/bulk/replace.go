@@ -51,6 +51,7 @@ func (w *Workspace) Replace(
 	r.isMerge = d.Merge
 	r.isDump = (d.Stored || d.KeepExistingIDs) && !d.Migration
 	r.isStartupFile = IsStartupFile(ctx)
+	r.contradictions = d.Contradictions
 	r.isSoleFile = r.isStartupFile || (d.Sole && !r.keepsStored())
 	if d.KeepExistingIDs && !r.isSoleFile {
 		if err := r.findBindingIDs(ctx, d); err != nil {
@@ -84,6 +85,8 @@ func (w *Workspace) Replace(
 		}
 	}
 
+	r.isCopy = r.copiesGateway()
+
 	// Process the kinds with expensive validation first, because they may force a retry of the
 	// transaction.
 	for _, first := range []bool{true, false} {
@@ -108,6 +111,9 @@ func (w *Workspace) Replace(
 		return err
 	}
 	if err := r.checkDeferredOrderings(ctx); err != nil {
+		return err
+	}
+	if err := r.checkScopes(); err != nil {
 		return err
 	}
 	if len(r.failures) > 0 {
@@ -157,6 +163,10 @@ type replacer struct {
 	inventedIDs, copiedIDs map[string]bool
 	// parents is Declaration.Parents.
 	parents map[review.Origin]Parent
+	// contradictions is Declaration.Contradictions.
+	contradictions map[review.Origin]schema.LostValue
+	// isCopy is the result of copiesGateway.
+	isCopy bool
 	// creates is the set of kinds of which the document has a new entity.
 	creates map[*model.Kind]bool
 	moves   routeMoves

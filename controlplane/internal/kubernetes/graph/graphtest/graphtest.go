@@ -17,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
@@ -190,6 +191,7 @@ func NewValidatorAndStore(t testing.TB) (validation.Validator, store.Store) {
 		Kinds:          entityKinds,
 		Plugins:        registry,
 		Check:          catalog.PluginLoadCheck(registry, luaPool),
+		Mistakes:       problems.Mistakes(registry),
 		ProtectManaged: true,
 	})
 	must(t, err)

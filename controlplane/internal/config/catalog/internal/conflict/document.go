@@ -20,10 +20,12 @@ type Document struct {
 	// HasRouteChildren means that the document has backends or mirrors.
 	HasRouteChildren bool
 
-	// routes holds the document's routes by ID. It is nil unless the document has backends, mirrors or placements.
+	// routes holds the document's routes by ID. It is nil unless the document has backends, mirrors, placements or scopes.
 	routes map[string]routeTraits
 	// placements lists the plugins for CheckProtocols.
 	placements []placement
+	// scopes lists the plugins for CheckScopes.
+	scopes []declaredScope
 	// plugins indexes the processed plugins for addOrdering.
 	// deferred lists the plugins that CheckOrderings checks later.
 	plugins  orderingIndex
@@ -36,14 +38,14 @@ type Declared struct {
 	Given schema.Object
 }
 
-// Check is the function Check for a declared entity. For a plugin, CheckOrderings and CheckProtocols must follow.
+// Check is the function Check for a declared entity. For a plugin, CheckOrderings, CheckScopes and CheckProtocols must follow.
 func (d *Document) Check(k *model.Kind, p Declared, out schema.Object) error {
 	return candidate{view: d.View, tx: d.Tx, k: k, out: out, document: d, declared: p}.checkConflicts()
 }
 
 // RecordRoute keeps the traits of an accepted route, if later checks need them.
 func (d *Document) RecordRoute(id string, o schema.Object) {
-	if !d.HasRouteChildren && len(d.placements) == 0 {
+	if !d.HasRouteChildren && len(d.placements) == 0 && len(d.scopes) == 0 {
 		return
 	}
 	if d.routes == nil {

@@ -26,6 +26,7 @@ const maxRouteServicePairs = 1000
 func (e candidate) checkPlugin() error {
 	if e.document != nil {
 		e.document.recordPlacement(e.declared, e.out)
+		e.document.recordScope(e.declared, e.out)
 		e.document.addOrdering(e.declared, e.out)
 		return nil
 	}

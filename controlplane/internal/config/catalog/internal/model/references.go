@@ -6,27 +6,29 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// Overruled returns a warning if a reference has a member, such as name, that does not lead to the entity with
-// the ID that was chosen. find returns the ID of the entity that has a unique value, or "".
-func (k *Kind) Overruled(reference any, chosen string, find func(field, value string) string) string {
+// Contradiction returns a message if two members of a reference, such as id and name, lead to different entities, and
+// otherwise "". find returns the ID of the entity that has a unique value, or "". A member that leads nowhere, such as
+// a former name, contradicts nothing.
+func (k *Kind) Contradiction(reference any, find func(field, value string) string) string {
 	members, _ := reference.(schema.Object)
 	if len(members) < 2 {
 		return ""
 	}
 
-	winner := ""
-	if IsUUID(schema.GetString(members, k.PK)) {
-		winner = k.PK
-	}
+	first, firstID := k.PK, schema.GetString(members, k.PK)
 	for _, u := range k.Uniques {
 		value := schema.GetString(members, u.Name)
+		if value == "" {
+			continue
+		}
+		id := find(u.Name, value)
 		switch {
-		case value == "":
-		case winner == "":
-			winner = u.Name
-		case CanonicalID(find(u.Name, value)) != CanonicalID(chosen):
-			return fmt.Sprintf("%s and %s do not name the same entity; the %s wins. Give only one of the two",
-				k.DescribeMember(winner, schema.GetString(members, winner)), k.DescribeMember(u.Name, value), winner)
+		case id == "":
+		case !IsUUID(firstID):
+			first, firstID = u.Name, id
+		case CanonicalID(id) != CanonicalID(firstID):
+			return fmt.Sprintf("%s and %s do not name the same entity; give only one of the two",
+				k.DescribeMember(first, schema.GetString(members, first)), k.DescribeMember(u.Name, value))
 		}
 	}
 	return ""

@@ -19,6 +19,7 @@ type Options struct {
 	Kinds            *entity.Kinds
 	Dialect          *dialect.Dialect
 	Check            func(plugin schema.Object) error
+	Mistakes         func(def *entity.Def, o schema.Object, proof string) []reject.Mistake
 	RequireTLSVerify bool
 	HashAPIKeys      bool
 }
@@ -109,6 +110,9 @@ func (v *Validator) Standalone(k *model.Kind, in schema.Object) error {
 	}
 
 	if err := NotExpired(k, o, nil); err != nil {
+		return err
+	}
+	if err := v.Mistakes(k, in, o, nil); err != nil {
 		return err
 	}
 	return v.checkLoadable(k, o)
