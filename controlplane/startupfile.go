@@ -85,7 +85,7 @@ func (c *ControlPlane) overwrittenBy() string {
 
 func openStartupFile(ctx context.Context, file state.StartupFile) (*declarative.Input, error) {
 	if file.Path != "" {
-		return declarative.Open(ctx, []string{file.Path})
+		return declarative.OpenTeams(ctx, []string{file.Path})
 	}
 	return declarative.NewInput("", strings.NewReader(file.Text))
 }

@@ -6,10 +6,11 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// OpenTeams is Open for a command that only validates. It also takes files with different _info.select_tags.
+// OpenTeams is Open for a whole configuration, which deletes regardless of tags. It also takes files with different _info.select_tags.
 // The files with the same tags are then a team, whose _info applies only to their own entities.
 func OpenTeams(ctx context.Context, paths []string, except ...string) (*Input, error) {
 	return open(ctx, paths, except, mergeTeams)
@@ -74,8 +75,8 @@ type teamPart struct {
 func (f *flattener) readTeams() {
 	ctx := f.source.ctx
 	teams, _ := ctx.Value(teamsKey{}).([]*Files)
-	if len(teams) > 0 {
-		f.s.warn(ctx, "the files have different select_tags, so a gateway takes them only in one apply per team")
+	if len(teams) > 0 && !bulk.IsStartupFile(ctx) {
+		f.s.warn(ctx, "the files have different select_tags, so they need one apply per team, unless they are declarative_config")
 	}
 	for _, team := range teams {
 		warn := func(line string) { f.s.warn(ctx, team.Locate(line)) }
