@@ -16,7 +16,7 @@ var historyCommand = clientCommand(command.Command{
 	Group:      command.GroupConfiguration,
 	SuggestFor: []string{"revisions"},
 	Help: `Lists operators' changes, newest first. "rollback" undoes the first, and "rollback REVISION" all that follow
-that one. Without a workspace, it covers all workspaces.`,
+that one, except those of consumers. Without a workspace, it covers all workspaces.`,
 	Flags: func(f *flag.FlagSet) {
 		f.Bool("all", false, "also list what the gateway and the Kubernetes controller wrote")
 		f.String("search", "", "only revisions with this `TEXT` in their user, summary or changed entities")

@@ -18,11 +18,13 @@ var rollbackCommand = clientCommand(command.Command{
 	Everyday:   true,
 	SuggestFor: []string{"undo", "revert"},
 	Help: `Shows the diff and its warnings, asks, and writes one new revision. Without REVISION, it undoes an operator's
-latest change, even if that was a rollback. Without a workspace, it covers all workspaces. Fails if it would
-undo a change that the diff did not show, or if a connected data plane does not apply the revision.`,
+latest change, even if that was a rollback. With REVISION, later revisions that changed only consumers stay.
+Without a workspace, it covers all workspaces. Fails if it would undo a change that the diff did not show, or
+if a connected data plane does not apply the revision.`,
 	Flags: func(f *flag.FlagSet) {
 		f.String("only", "", "undo only this `REVISION`, and keep the later ones")
 		f.Bool("skip-consumers", false, "leave consumers, their groups and what belongs to them alone")
+		f.Bool("include-consumers", false, "also undo the sign-ups and revocations after REVISION")
 		addApplyFlags(f)
 		addWorkspaceFlag(f)
 		addJSONFlag(f)
@@ -37,7 +39,10 @@ func runRollback(ctx context.Context, c *command.Invocation, client *local.Clien
 
 	alone := false
 	c.Flags.Visit(func(f *flag.Flag) { alone = alone || f.Name == "only" })
+	includeConsumers := c.Bool("include-consumers")
 	switch {
+	case includeConsumers && (len(c.Args) == 0 || a.SkipConsumers):
+		return command.UsageError("rollback: --include-consumers needs REVISION, and excludes --skip-consumers")
 	case alone && len(c.Args) > 0:
 		return command.UsageError("rollback: give either REVISION or --only")
 	case !alone && len(c.Args) == 0:
@@ -49,5 +54,5 @@ func runRollback(ctx context.Context, c *command.Invocation, client *local.Clien
 	if err != nil {
 		return command.UsageError("rollback: REVISION: expected a number, not %q", text)
 	}
-	return a.RollBack(ctx, ops.Rollback{Revision: revision, Alone: alone})
+	return a.RollBack(ctx, ops.Rollback{Revision: revision, Alone: alone, IncludeConsumers: includeConsumers})
 }

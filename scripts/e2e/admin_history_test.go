@@ -42,12 +42,12 @@ func TestHistoryAndUndo(t *testing.T) {
 		!strings.Contains(string(patch.body), `"field":"path"`) || !strings.Contains(string(patch.body), `"/elsewhere"`) {
 		t.Errorf("the patch: %s", patch.body)
 	}
-	preview := c.get("/history/" + good + "/preview")
+	preview := c.get("/history/" + good + "/preview?include_consumers=true")
 	if preview.field("changes") != 4.0 || strings.Contains(string(preview.body), "only-luka-knows") {
 		t.Errorf("preview: %s", preview.body)
 	}
 	c.must("POST", "/history/"+good+"/restore", object{"head": 1}, 409)
-	r := c.must("POST", "/history/"+good+"/restore", object{"head": preview.field("head")}, 200, waitForAll)
+	r := c.must("POST", "/history/"+good+"/restore", object{"head": preview.field("head"), "include_consumers": true}, 200, waitForAll)
 	if r.header.Get("X-Sluice-Applied") != "2/2" || r.field("changes") != 4.0 || fmt.Sprint(r.field("revision")) != r.header.Get("X-Sluice-Revision") {
 		t.Errorf("restore: %v %s", r.header, r.body)
 	}

@@ -46,7 +46,7 @@ func TestRollbackKeepsLaterSignUpsAndRevocations(t *testing.T) {
 		n.get("/api?apikey=new")
 		n.must("GET", "/api?apikey=leaked", nil, 401)
 	}
-	out, err := newCLI(t).withInput("only\ny\n").try("--prefix", c.prefix, "rollback", fmt.Sprint(good))
+	out, err := newCLI(t).withInput("only\ny\n").try("--prefix", c.prefix, "rollback", "--include-consumers", fmt.Sprint(good))
 	if err != nil {
 		t.Fatalf("rollback: %v\n%s", err, out)
 	}
@@ -59,7 +59,12 @@ func TestRollbackKeepsLaterSignUpsAndRevocations(t *testing.T) {
 	}
 	check(c.cli().must("rollback", "--skip-consumers", "--yes"))
 
-	expectAllWords(t, c.cli().must("rollback", fmt.Sprint(good), "--yes"), "! brings back access", "delete consumer newcomer")
+	deploy()
+	out = c.cli().must("rollback", fmt.Sprint(good), "--yes")
+	check(out)
+	expectAllWords(t, out, "Keeping revisions", "--include-consumers")
+
+	expectAllWords(t, c.cli().must("rollback", fmt.Sprint(good), "--include-consumers", "--yes"), "! brings back access", "delete consumer newcomer")
 	n.get("/api?apikey=leaked")
 }
 

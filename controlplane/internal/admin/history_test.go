@@ -91,7 +91,7 @@ func TestHistory(t *testing.T) {
 		t.Errorf("fields of the patch: %s", got)
 	}
 
-	preview := s.history(fmt.Sprint("/history/", good.Revision, "/preview"))
+	preview := s.history(fmt.Sprint("/history/", good.Revision, "/preview?include_consumers=true"))
 	byKind := map[string][]string{}
 	for _, e := range preview.Entities {
 		byKind[e.Kind] = append(byKind[e.Kind], e.Operation)
@@ -105,7 +105,7 @@ func TestHistory(t *testing.T) {
 	for _, path := range []string{
 		"/history?size=50",
 		fmt.Sprint("/history/", good.Revision),
-		fmt.Sprint("/history/", good.Revision, "/preview"),
+		fmt.Sprint("/history/", good.Revision, "/preview?include_consumers=true"),
 		fmt.Sprint("/history/", s.position().Revision-2),
 	} {
 		for _, secret := range []string{"very-secret", "other-secret", "hush"} {
@@ -117,7 +117,7 @@ func TestHistory(t *testing.T) {
 
 	// The restore fails if the configuration has changed since the preview.
 	before := s.position()
-	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, fmt.Sprintf(`{"head":%d}`, before.Revision-1)).
+	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, fmt.Sprintf(`{"head":%d,"include_consumers":true}`, before.Revision-1)).
 		wantStatus(409).
 		wantBody("head: the newest revision is")
 	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, `{"x":1}`).wantStatus(400)
@@ -125,7 +125,8 @@ func TestHistory(t *testing.T) {
 		t.Error("a refused restore changed something")
 	}
 
-	restored := s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, fmt.Sprintf(`{"head":%d}`, before.Revision)).wantStatus(200)
+	request := fmt.Sprintf(`{"head":%d,"include_consumers":true}`, before.Revision)
+	restored := s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, request).wantStatus(200)
 	now := s.position()
 	if restored.header.Get("X-Sluice-Revision") != fmt.Sprint(now.Revision) || now.Revision != before.Revision+1 {
 		t.Errorf("restored as revision %s of %d", restored.header.Get("X-Sluice-Revision"), now.Revision)
@@ -135,16 +136,16 @@ func TestHistory(t *testing.T) {
 	}
 	s.do("GET", "/consumers/luka/key-auth/very-secret", nil, "").wantStatus(200)
 	s.do("GET", "/routes/r", nil, "").wantStatus(200).wantBody(`"paths":["/r"]`)
-	if got := s.history(fmt.Sprint("/history/", good.Revision, "/preview")); got.Changes != 0 {
+	if got := s.history(fmt.Sprint("/history/", good.Revision, "/preview?include_consumers=true")); got.Changes != 0 {
 		t.Errorf("there is something left to restore: %+v", got)
 	}
 
 	// Restoring the current state changes nothing, and a restore can itself be undone.
-	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), nil, "").wantStatus(200).wantBody(`"changes":0`)
+	s.do("POST", fmt.Sprint("/history/", good.Revision, "/restore"), asJSON, `{"include_consumers":true}`).wantStatus(200).wantBody(`"changes":0`)
 	if s.position() != now {
 		t.Error("a restore of nothing made a revision")
 	}
-	s.do("POST", fmt.Sprint("/history/", before.Revision, "/restore"), nil, "").wantStatus(200)
+	s.do("POST", fmt.Sprint("/history/", before.Revision, "/restore"), asJSON, `{"include_consumers":true}`).wantStatus(200)
 	if s.position().Root != before.Root {
 		t.Error("the undone restore is not undone")
 	}

@@ -20,7 +20,7 @@ func TestHistoryNamesReferences(t *testing.T) {
 	}
 	check()
 	s.do("GET", "/history?search=alice", nil, "").wantBody("consumer_group_consumers")
-	s.do("GET", fmt.Sprint("/history/", added-1, "/preview"), nil, "").wantBody(`"name":"alice"`)
+	s.do("GET", fmt.Sprint("/history/", added-1, "/preview?include_consumers=true"), nil, "").wantBody(`"name":"alice"`)
 	s.do("DELETE", "/consumers/alice", nil, "").wantStatus(204)
 	s.do("DELETE", "/consumer_groups/gold", nil, "").wantStatus(204)
 	check()

@@ -82,7 +82,7 @@ func TestPreviewsBlockNoWrite(t *testing.T) {
 		"POST /config?dry_run=1 " + smallDocument,
 		"POST /config?dry_run=1&merge=1 " + smallDocument,
 		"POST /config/sync?dry_run=1 " + largeDocument(),
-		"GET /history/2/preview",
+		"GET /history/2/preview?include_consumers=true",
 		"POST /rollouts?dry_run=1 " + rollout,
 		"POST /rollouts " + rollout,
 	} {

@@ -18,6 +18,7 @@ type rollbackPreview struct {
 	Head, Changes int
 	FirstUndone   int `json:"first_undone"`
 	Refusal       string
+	Kept          []uint64 `json:"kept_revisions"`
 	Entities      []struct {
 		Kind, ID  string
 		Warnings  []string
@@ -105,7 +106,7 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 		first := s.write(change[0], change[1], change[2])
 		denial := s.write(denials[name][0], denials[name][1], denials[name][2])
 
-		p := s.previewRollback(start, "")
+		p := s.previewRollback(start, "include_consumers=true")
 		isNamed := false
 		for _, e := range p.Entities {
 			isNamed = isNamed || len(e.Warnings) > 0 || e.RevokedIn > 0
@@ -116,10 +117,10 @@ func TestLawRollbackKeepsOrNamesEveryDenial(t *testing.T) {
 
 		lifted := s.previewRollback(denial, "alone=true").Changes
 		s.write("POST", fmt.Sprint("/history/", first, "/restore"), `{"alone":true}`)
-		if got := s.previewRollback(start, "").Changes; got != lifted || got == 0 {
+		if got := s.previewRollback(start, "include_consumers=true").Changes; got != lifted || got == 0 {
 			t.Errorf("%s: %d changes remain, want the denial's %d", name, got, lifted)
 		}
-		s.write("POST", fmt.Sprint("/history/", start, "/restore"), "{}")
+		s.write("POST", fmt.Sprint("/history/", start, "/restore"), `{"include_consumers":true}`)
 	}
 }
 
@@ -133,7 +134,8 @@ func TestRollbackCanSkipConsumers(t *testing.T) {
 	s.write("POST", "/consumers", `{"username":"new"}`)
 	s.do("GET", "/history?size=1", nil, "").wantBody(`"consumers_only":true`)
 
-	if got := s.previewRollback(good, "").warnings; !strings.Contains(got, "skip consumers") || !strings.Contains(got, "brings back access") {
+	got := s.previewRollback(good, "include_consumers=true").warnings
+	if !strings.Contains(got, "skip consumers") || !strings.Contains(got, "brings back access") {
 		t.Errorf("warnings = %q, want the new consumer and the revoked key", got)
 	}
 	p := s.previewRollback(good, "skip_consumers=true")

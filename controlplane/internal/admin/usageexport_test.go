@@ -109,7 +109,7 @@ func TestDeletedConsumersKeepTheirNames(t *testing.T) {
 	for name, deletion := range map[string]string{
 		"by itself":     "DELETE /consumers/private-name",
 		"by a document": `POST /config {"_format_version":"3.0"}`,
-		"by a rollback": "POST /history/0/restore",
+		"by a rollback": `POST /history/0/restore {"include_consumers":true}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			id := uuid.New()

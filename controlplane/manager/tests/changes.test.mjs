@@ -95,7 +95,7 @@ describe('changes', { skip: !bin && 'E2E_BIN is not set: the Go test TestManager
     await Promise.all(cleanups.map((cleanup) => cleanup()))
   })
 
-  test('Undo removes a bad change and keeps a later customer, and a rollback says that it does the opposite', async (context) => {
+  test('Undo removes a bad change and keeps a later customer, and a rollback says what it undoes and keeps', async (context) => {
     await publish('shop')
     const good = await newest()
     await call('POST', '/routes/shop/plugins', { name: 'request-termination' })
@@ -108,15 +108,19 @@ describe('changes', { skip: !bin && 'E2E_BIN is not set: the Go test TestManager
     const [undo, rollBack] = ['undo', 'restore'].map((action) => page.getByTestId(`revision-${action}-${bad}`))
     assert.match(await undo.getAttribute('class'), /secondary/)
     assert.match(await rollBack.getAttribute('class'), /tertiary/)
-    assert.match(await rollBack.innerText(), /^Roll back to here.*undoes 2 later changes$/s)
+    assert.match(await rollBack.innerText(), /^Roll back to here.*undoes 0 later changes$/s)
     assert.equal(await page.getByTestId(`revision-restore-${await newest()}`).count(), 0)
     await shot(page, 'changes-history')
 
     // The number includes the changes that a search hides.
     await page.getByTestId('list-search').fill('shop')
     await page.getByTestId(`revision-${await newest()}`).waitFor({ state: 'detached' })
-    assert.match(await page.getByTestId(`revision-restore-${good}`).innerText(), /undoes 3 later changes/)
+    assert.match(await page.getByTestId(`revision-restore-${good}`).innerText(), /undoes 1 later change/)
     await rollBack.press('Enter')
+    await page.getByTestId('rollback-kept').getByText('keeps 2 later changes of consumers').waitFor()
+    assert.ok(await modalOf(page).getByTestId('modal-action-button').isDisabled())
+    await page.getByTestId('rollback-include-consumers').click()
+    await page.getByTestId('rollback-kept').waitFor({ state: 'detached' })
     const later = await page.getByTestId('rollback-later').innerText()
     assert.match(later, new RegExp(`keeps revision ${bad}, and undoes 2 later changes.*created consumer later`, 's'))
     await eventually(async () => assert.ok(await isFocused(modalOf(page))))

@@ -288,6 +288,9 @@ describe('pages of our own', () => {
       await modal.getByTestId('modal-cancel-button').click()
 
       await t.page.getByTestId(`revision-restore-${earlier}`).click()
+      await modal.getByTestId('rollback-kept').getByText('keeps 1 later change of consumers').waitFor()
+      await modal.getByText('0 new, 1 changed, 0 removed.').waitFor()
+      await modal.getByTestId('rollback-include-consumers').click()
       await modal.getByTestId('rollback-warnings').getByText(`revoked in revision ${revocation}`).waitFor()
       await settled(t.page)
       await accessible(t.page, 'rollback')
@@ -302,7 +305,7 @@ describe('pages of our own', () => {
       assert.ok(await modal.getByTestId('rollback-only-first').isDisabled(), 'Undo only waits for the preview')
       releasePreview()
       await modal.getByText('0 new, 1 changed, 0 removed.').waitFor()
-      await modal.getByTestId('rollback-skip-consumers').click()
+      await modal.getByTestId('rollback-include-consumers').click()
       await modal.getByTestId('rollback-only-first').click()
       await modal.getByText('0 new, 1 changed, 0 removed.').waitFor()
       await modal.getByTestId('modal-action-button').click()

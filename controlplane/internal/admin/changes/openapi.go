@@ -249,15 +249,18 @@ func historyOperations(problem openapi.Schema) openapi.Operations {
 		"request":  request,
 	})
 
+	kept := openapi.Schema{"type": "array", "items": openapi.Integer, "description": "The later revisions that stay, because they changed only consumers."}
 	preview := openapi.Extend(reviewSchema(problem), openapi.Members{
-		"head":              openapi.Integer,
-		"position":          openapi.Nullable(openapi.Position),
-		optionAlone:         openapi.Boolean,
-		optionSkipConsumers: openapi.Boolean,
-		"warnings":          openapi.Strings,
-		"refusal":           openapi.Nullable(openapi.Schema{"type": "string", "description": "Why the rollback would fail."}),
-		"permitted":         openapi.Schema{"type": "boolean", "description": "Whether you may make the rollback."},
-		"first_undone":      count,
+		"head":                 openapi.Integer,
+		"position":             openapi.Nullable(openapi.Position),
+		optionAlone:            openapi.Boolean,
+		optionSkipConsumers:    openapi.Boolean,
+		optionIncludeConsumers: openapi.Boolean,
+		memberKept:             kept,
+		"warnings":             openapi.Strings,
+		"refusal":              openapi.Nullable(openapi.Schema{"type": "string", "description": "Why the rollback would fail."}),
+		"permitted":            openapi.Schema{"type": "boolean", "description": "Whether you may make the rollback."},
+		"first_undone":         count,
 	})
 	filters := []any{
 		openapi.Parameter(paramService, "Name or id of a service. Lists only the revisions that affected it.", openapi.String),
@@ -285,6 +288,7 @@ func historyOperations(problem openapi.Schema) openapi.Operations {
 			Parameters: openapi.Shared([]any{
 				openapi.BoolParameter(optionAlone, "Undo only this revision, and keep the later ones."),
 				openapi.BoolParameter(optionSkipConsumers, "Leave consumers, their groups and what belongs to them alone."),
+				openapi.BoolParameter(optionIncludeConsumers, "Also undo the revisions that changed only consumers, such as sign-ups and revocations."),
 			}, "Effect"),
 			Responses: openapi.OK(preview),
 		},
@@ -292,7 +296,7 @@ func historyOperations(problem openapi.Schema) openapi.Operations {
 			Summary:    "Roll back to a revision",
 			Parameters: openapi.Shared(nil, "Wait", "Effect"),
 			Body:       openapi.Input(restoreSchema),
-			Responses:  openapi.OK(openapi.Like(schema.Object{"restored": 0, "revision": 0, "changes": 0})),
+			Responses:  openapi.OK(openapi.Extend(openapi.Like(schema.Object{"restored": 0, "revision": 0, "changes": 0}), openapi.Members{memberKept: kept})),
 		},
 	}
 }

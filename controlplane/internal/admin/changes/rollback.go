@@ -1,6 +1,8 @@
 package changes
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,13 +25,48 @@ import (
 
 // The options of a rollback: query parameters of its preview, and members of its body.
 const (
-	optionAlone         = "alone"
-	optionSkipConsumers = "skip_consumers"
+	optionAlone            = "alone"
+	optionSkipConsumers    = "skip_consumers"
+	optionIncludeConsumers = "include_consumers"
 )
+
+// memberKept lists the revisions that a rollback keeps, because they touched only consumers.
+const memberKept = "kept_revisions"
+
+// optionsOf returns the options of a rollback by name.
+func optionsOf(r *history.Rollback) map[string]*bool {
+	return map[string]*bool{optionAlone: &r.Alone, optionSkipConsumers: &r.SkipConsumers, optionIncludeConsumers: &r.IncludeConsumers}
+}
+
+func checkOptions(r history.Rollback) error {
+	if r.SkipConsumers && r.IncludeConsumers {
+		return schema.Violate(optionIncludeConsumers, "cannot be combined with "+optionSkipConsumers)
+	}
+	return nil
+}
+
+// refusalIfAllKept returns why a rollback would undo none of the later revisions, or "".
+func refusalIfAllKept(r history.Rollback, undo history.Undo) string {
+	if !undo.AllKept || len(undo.Changes) > 0 || r.SkipConsumers {
+		return ""
+	}
+	return fmt.Sprintf("the revisions after %d changed only consumers, and stay unless you set include_consumers (--include-consumers)", r.Revision)
+}
+
+func renderKept(undo history.Undo) []any {
+	kept := make([]any, len(undo.Kept))
+	for i, revision := range undo.Kept {
+		kept[i] = int64(revision)
+	}
+	return kept
+}
 
 // restoreSchema is the schema of the body of a restore request.
 var restoreSchema = &schema.Schema{Name: "restore", Fields: []schema.Field{
-	{Name: "head", Type: schema.Integer}, {Name: optionAlone, Type: schema.Boolean}, {Name: optionSkipConsumers, Type: schema.Boolean},
+	{Name: "head", Type: schema.Integer},
+	{Name: optionAlone, Type: schema.Boolean},
+	{Name: optionSkipConsumers, Type: schema.Boolean},
+	{Name: optionIncludeConsumers, Type: schema.Boolean},
 }}
 
 // handleHistoryPreview shows what a restore would change now, as the dry run of a document does.
@@ -67,10 +104,12 @@ func (a *API) handleHistoryPreview(c *rest.Call) (rest.Response, error) {
 	body["revision"] = int64(r.Revision)
 	body["head"] = int64(undo.Head.Revision)
 	body["position"] = nodelist.PositionJSON(undo.Head)
-	body[optionAlone] = r.Alone
-	body[optionSkipConsumers] = r.SkipConsumers
+	for name, option := range optionsOf(&r) {
+		body[name] = *option
+	}
+	body[memberKept] = renderKept(undo)
 	body["warnings"] = warnings
-	body["refusal"] = rest.OrNull(refusal)
+	body["refusal"] = rest.OrNull(cmp.Or(refusal, refusalIfAllKept(r, undo)))
 	body["permitted"] = mayRollBack(c)
 	body["first_undone"] = nil
 	if len(undo.Revisions) > 1 {
@@ -91,13 +130,13 @@ func parsePreviewRequest(c *rest.Call) (r history.Rollback, err error) {
 		return r, err
 	}
 	query := c.Request.URL.Query()
-	for name, option := range map[string]*bool{optionAlone: &r.Alone, optionSkipConsumers: &r.SkipConsumers} {
+	for name, option := range optionsOf(&r) {
 		*option, err = strconv.ParseBool(query.Get(name))
 		if err != nil && query.Has(name) {
 			return r, schema.Violate(name, "expected true or false")
 		}
 	}
-	return r, nil
+	return r, checkOptions(r)
 }
 
 // tryRollback makes a dry run, if the caller may roll back. It returns the changes with their consequences,
@@ -158,7 +197,7 @@ func parseRestoreRequest(c *rest.Call) (r restoreRequest, err error) {
 		return r, err
 	}
 
-	options := map[string]*bool{optionAlone: &r.Alone, optionSkipConsumers: &r.SkipConsumers}
+	options := optionsOf(&r.Rollback)
 	for name, v := range in {
 		number, isNumber := v.(int64)
 		on, isBoolean := v.(bool)
@@ -170,11 +209,11 @@ func parseRestoreRequest(c *rest.Call) (r restoreRequest, err error) {
 		case options[name] != nil:
 			return r, rest.NewError(http.StatusBadRequest, name+": expected true or false")
 		default:
-			return r, rest.NewError(http.StatusBadRequest, name+": expected head with the latest revision number, alone or skip_consumers")
+			return r, rest.NewError(http.StatusBadRequest, name+": expected head with the latest revision number, alone, skip_consumers or include_consumers")
 		}
 	}
 
-	return r, nil
+	return r, checkOptions(r.Rollback)
 }
 
 func (r *restoreRequest) summary(c *rest.Call) string {
@@ -198,6 +237,7 @@ func (a *API) handleHistoryRestore(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 
+	var kept []any
 	p, changed, err := c.RootCatalog().Restore(c.Ctx, r.summary(c), func(tx store.Tx) ([]catalog.RestoreEntry, error) {
 		if err := a.checkHead(tx, &r); err != nil {
 			return nil, err
@@ -206,6 +246,10 @@ func (a *API) handleHistoryRestore(c *rest.Call) (rest.Response, error) {
 		if err != nil {
 			return nil, historyError(err)
 		}
+		if refusal := refusalIfAllKept(r.Rollback, undo); refusal != "" {
+			return nil, rest.NewError(http.StatusConflict, refusal)
+		}
+		kept = renderKept(undo)
 		return catalog.EntriesOf(undo.Changes), nil
 	})
 	if err != nil {
@@ -213,22 +257,41 @@ func (a *API) handleHistoryRestore(c *rest.Call) (rest.Response, error) {
 	}
 
 	return c.FinishWrite(p, rest.Response{Status: http.StatusOK, Body: schema.Object{
-		"restored": int64(r.Revision), "revision": int64(p.Revision), "changes": changed,
+		"restored": int64(r.Revision), "revision": int64(p.Revision), "changes": changed, memberKept: kept,
 	}})
 }
 
-// checkHead returns a 409 if a rollback would undo changes that were made after its preview.
+// checkHead returns a 409 if a rollback would not do what its preview showed.
 func (a *API) checkHead(tx store.Tx, r *restoreRequest) error {
 	if r.head == nil {
 		return nil
 	}
-	since, err := a.o.History.Undo(tx, history.Rollback{Revision: *r.head, Workspace: r.Workspace, SkipConsumers: r.SkipConsumers})
+	toHead := r.Rollback
+	toHead.Revision = *r.head
+	toHead.Alone = false
+	since, err := a.o.History.Undo(tx, toHead)
 	_, gone := errors.AsType[*history.GoneError](err)
 	undoesUnseen := len(since.Changes) > 0 && !r.Alone
-	if gone || errors.Is(err, history.ErrFutureRevision) || undoesUnseen {
+	isAltered := len(since.Kept) > 0 && !r.Alone && a.differsFromPreview(tx, r)
+	if gone || errors.Is(err, history.ErrFutureRevision) || undoesUnseen || isAltered {
 		return rest.NewError(http.StatusConflict, fmt.Sprintf("head: the newest revision is %d, not %d", tx.Position().Revision, *r.head))
 	}
 	return err
+}
+
+// differsFromPreview reports whether the revisions that stay have altered a rollback since its preview. For example, a
+// consumer may have got a plugin on a route that the rollback deletes.
+func (a *API) differsFromPreview(tx store.Tx, r *restoreRequest) bool {
+	previewed := r.Rollback
+	previewed.AsOf = *r.head
+	then, errThen := a.o.History.Undo(tx, previewed)
+	now, errNow := a.o.History.Undo(tx, r.Rollback)
+	if errThen != nil || errNow != nil {
+		return false // the rollback itself reports the error
+	}
+	return !slices.EqualFunc(then.Changes, now.Changes, func(x, y store.Change) bool {
+		return x.Kind == y.Kind && x.ID == y.ID && bytes.Equal(x.Body, y.Body)
+	})
 }
 
 // restoreError converts the error of Catalog.Restore.

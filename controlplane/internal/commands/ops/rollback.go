@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
@@ -19,6 +20,8 @@ import (
 type Rollback struct {
 	Revision uint64
 	Alone    bool
+	// IncludeConsumers also undoes the revisions that changed only consumers.
+	IncludeConsumers bool `json:"include_consumers"`
 
 	// summary is that of the revision, if UndoLatest has chosen it.
 	summary string
@@ -34,6 +37,8 @@ type rollbackPlan struct {
 	// FirstUndone is the first of the operators' changes that are undone, or 0 unless there are several.
 	FirstUndone   uint64 `json:"first_undone"`
 	SkipConsumers bool   `json:"skip_consumers"`
+	// Kept lists the later revisions that stay, because they changed only consumers.
+	Kept []uint64 `json:"kept_revisions"`
 	// Refusal is the reason why the rollback would fail, or "".
 	Refusal string
 
@@ -114,6 +119,9 @@ func (a Apply) RollBack(ctx context.Context, r Rollback) error {
 	default:
 		a.say("Rolling back from revision %d to %d.", p.Head, r.Revision)
 	}
+	if len(p.Kept) > 0 && !p.SkipConsumers {
+		a.say("Keeping %s, which changed only consumers. --include-consumers undoes such revisions too.", describeRevisions(p.Kept))
+	}
 	a.reportWarnings(&p.syncPlan, p.header, func(line string) string { return line })
 	if err := a.show(&p.syncPlan); err != nil {
 		return err
@@ -147,6 +155,24 @@ func (a Apply) RollBack(ctx context.Context, r Rollback) error {
 	return a.commitRollback(ctx, p)
 }
 
+// describeRevisions returns a text such as "revisions 4, 5, 6, 7, 8 and 20 more".
+func describeRevisions(list []uint64) string {
+	const shown = 5
+	if len(list) == 1 {
+		return fmt.Sprint("revision ", list[0])
+	}
+
+	var numbers []string
+	for _, revision := range list[:min(len(list), shown)] {
+		numbers = append(numbers, strconv.FormatUint(revision, 10))
+	}
+	text := "revisions " + strings.Join(numbers, ", ")
+	if len(list) > shown {
+		text += fmt.Sprintf(" and %d more", len(list)-shown)
+	}
+	return text
+}
+
 // firstAlone returns the rollback of only the first change that a plan undoes, if nothing later depends on it.
 func (a Apply) firstAlone(ctx context.Context, p *rollbackPlan) (first Rollback, possible bool) {
 	if p.FirstUndone == 0 {
@@ -163,7 +189,7 @@ func (a Apply) commitRollback(ctx context.Context, p *rollbackPlan) error {
 	defer cancel()
 
 	request := map[string]any{"head": p.Head}
-	for name, on := range map[string]bool{"alone": p.Alone, "skip_consumers": p.SkipConsumers} {
+	for name, on := range map[string]bool{"alone": p.Alone, "skip_consumers": p.SkipConsumers, "include_consumers": p.IncludeConsumers} {
 		if on { // control planes up to 0.5.0 refuse these members
 			request[name] = true
 		}
@@ -186,6 +212,9 @@ func (a Apply) previewRollback(ctx context.Context, r Rollback) (*rollbackPlan, 
 	defer cancel()
 
 	query := url.Values{"alone": {strconv.FormatBool(r.Alone)}, "skip_consumers": {strconv.FormatBool(a.SkipConsumers)}}
+	if r.IncludeConsumers {
+		query.Set("include_consumers", "true")
+	}
 	path := a.Client.InWorkspace(fmt.Sprintf("/history/%d/preview?%s", r.Revision, query.Encode()))
 	var body json.RawMessage
 

@@ -28,11 +28,13 @@ const (
 	ExpirySummary     = "expired entities"
 	UpgradeSummary    = "upgrade of stored passwords"
 	OrphansSummary    = "orphaned entities"
+	// LostDeletionsSummary is for revocations that the store had lost.
+	LostDeletionsSummary = "repeat of lost deletions"
 )
 
 // IsGatewaySummary reports whether a summary marks a revision as written ByGateway.
 func IsGatewaySummary(summary string) bool {
-	return summary == NodeWritesSummary || isUpkeep(summary)
+	return summary == NodeWritesSummary || summary == LostDeletionsSummary || isUpkeep(summary)
 }
 
 // isUpkeep reports whether a summary marks a revision that a rollback does not undo.

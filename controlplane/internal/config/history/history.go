@@ -75,7 +75,7 @@ type Revision struct {
 	// OperatorChange is false for a revision of another author, and for one that changed no more than tokens
 	// and sessions.
 	OperatorChange bool
-	// ConsumersOnly means that an operator's change has nothing for a rollback that skips consumers.
+	// ConsumersOnly means that an operator's change touched only consumers, so that a rollback to an earlier revision keeps it.
 	ConsumersOnly bool
 	// Changes is the number of changed entities; the other counts break it down. If Reversible is
 	// false, the log cannot distinguish creates from updates, and Created and Updated are 0.
@@ -298,9 +298,7 @@ func (h *History) summarize(c *store.ChangeSet, changes []store.Change) Revision
 		Author:         authorOf(c),
 		OperatorChange: h.isOperatorChange(c, changes),
 	}
-	r.ConsumersOnly = r.OperatorChange && !c.Omitted && !slices.ContainsFunc(changes, func(change store.Change) bool {
-		return h.isRestorable(change.Kind, nil) && !h.belongsToConsumers(change)
-	})
+	r.ConsumersOnly = r.OperatorChange && h.touchesOnlyConsumers(changes)
 
 	for i := range changes {
 		change := &changes[i]

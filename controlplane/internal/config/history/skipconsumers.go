@@ -15,18 +15,23 @@ func (h *History) belongsToConsumers(c store.Change) bool {
 
 // consumerFilter decides which changes of consumer data a rollback must keep, because its other changes require them.
 type consumerFilter struct {
-	h      *History
-	tx     store.Tx
-	trails map[entityKey]*trail
-	others map[entityKey]store.Change
+	h   *History
+	log *undoLog
+	// plugins are those of others.
+	plugins []store.Change
+	others  map[entityKey]store.Change
 }
 
 // withoutConsumers removes the changes of consumer data, except those that the other changes require.
-func (h *History) withoutConsumers(tx store.Tx, changes []store.Change, trails map[entityKey]*trail) []store.Change {
-	f := consumerFilter{h, tx, trails, map[entityKey]store.Change{}}
+func (h *History) withoutConsumers(log *undoLog, changes []store.Change) []store.Change {
+	f := consumerFilter{h: h, log: log, others: map[entityKey]store.Change{}}
 	for _, c := range changes {
-		if !h.belongsToConsumers(c) {
-			f.others[entityKey{c.Kind, c.ID}] = c
+		if h.belongsToConsumers(c) {
+			continue
+		}
+		f.others[entityKey{c.Kind, c.ID}] = c
+		if c.Kind == "plugins" {
+			f.plugins = append(f.plugins, c)
 		}
 	}
 	return slices.DeleteFunc(changes, func(c store.Change) bool { return !f.keeps(c) })
@@ -44,17 +49,17 @@ func (f *consumerFilter) keeps(c store.Change) bool {
 	case c.Body == nil:
 		return f.losesParent(c)
 	}
-	return f.isRenamedWithPlugin(c)
+	return f.h.isNamedAsBefore(c.Kind, c.Before, c.Body, f.plugins)
 }
 
 // returnsWithParent reports whether an entity was deleted in the same revision as a parent that the rollback restores,
 // and all of its other parents exist.
 func (f *consumerFilter) returnsWithParent(c store.Change) (returns bool) {
-	deletedIn := f.trails[entityKey{c.Kind, c.ID}].deletedIn
-	for _, key := range f.parentsOf(c.Kind, c.Body) {
+	deletedIn := f.log.trails[entityKey{c.Kind, c.ID}].deletedIn
+	for _, key := range f.h.parentsOf(c.Kind, c.Body) {
 		if parent, changes := f.others[key]; changes && parent.Before == nil {
-			returns = returns || f.trails[key].deletedIn == deletedIn
-		} else if _, err := f.tx.Get(key.kind, key.id); err != nil {
+			returns = returns || f.log.trails[key].deletedIn == deletedIn
+		} else if body, _ := f.log.current(key); body == nil {
 			return false
 		}
 	}
@@ -63,15 +68,15 @@ func (f *consumerFilter) returnsWithParent(c store.Change) (returns bool) {
 
 // losesParent reports whether an entity refers to one that is deleted.
 func (f *consumerFilter) losesParent(c store.Change) bool {
-	return slices.ContainsFunc(f.parentsOf(c.Kind, c.Before), func(key entityKey) bool {
+	return slices.ContainsFunc(f.h.parentsOf(c.Kind, c.Before), func(key entityKey) bool {
 		parent, changes := f.others[key]
 		return changes && parent.Body == nil
 	})
 }
 
-func (f *consumerFilter) parentsOf(kind string, body []byte) (parents []entityKey) {
-	o := f.h.decodeBody(kind, body)
-	fields := f.h.o.Kinds.ByKind(kind).Schema.Fields
+func (h *History) parentsOf(kind string, body []byte) (parents []entityKey) {
+	o := h.decodeBody(kind, body)
+	fields := h.o.Kinds.ByKind(kind).Schema.Fields
 	for i := range fields {
 		if id := schema.GetString(o, fields[i].Name+".id"); fields[i].Type == schema.Foreign && id != "" {
 			parents = append(parents, entityKey{fields[i].Reference, id})
@@ -80,18 +85,19 @@ func (f *consumerFilter) parentsOf(kind string, body []byte) (parents []entityKe
 	return parents
 }
 
-// isRenamedWithPlugin reports whether a consumer or group was renamed, and a plugin goes back from the new name to the old.
-func (f *consumerFilter) isRenamedWithPlugin(c store.Change) bool {
-	current := f.h.decodeBody(c.Kind, c.Before)
-	earlier := f.h.decodeBody(c.Kind, c.Body)
+// isNamedAsBefore reports whether a consumer or group was renamed, and a restored plugin has only the old name.
+func (h *History) isNamedAsBefore(kind string, renamed, original []byte, plugins []store.Change) bool {
+	current := h.decodeBody(kind, renamed)
+	earlier := h.decodeBody(kind, original)
 	for _, field := range []string{"name", "username", "custom_id"} {
 		if current[field] == nil || earlier[field] == nil || current[field] == earlier[field] {
 			continue
 		}
 		newName, _ := schema.EncodeJSON(current[field]) // it was decoded from JSON
 		oldName, _ := schema.EncodeJSON(earlier[field])
-		for key, other := range f.others {
-			if key.kind == "plugins" && bytes.Contains(other.Before, newName) && bytes.Contains(other.Body, oldName) {
+		for _, plugin := range plugins {
+			hasOnlyOld := bytes.Contains(plugin.Body, oldName) && !bytes.Contains(plugin.Body, newName)
+			if hasOnlyOld && h.decodeBody(plugin.Kind, plugin.Body)[schema.WorkspaceID] == earlier[schema.WorkspaceID] {
 				return true
 			}
 		}

@@ -13,7 +13,7 @@ import (
 
 // Rollback selects the changes to undo. Tokens, sessions and the Kubernetes controller's entities are never
 // among them, nor is an entity that only expired, was deleted as an orphan, was written again unchanged, or had
-// its password's hash upgraded.
+// its password's hash upgraded. Revisions that touched only consumers stay, so that it undoes no sign-up or revocation.
 type Rollback struct {
 	// Revision is the revision to return to, or with Alone the only one to undo.
 	Revision uint64
@@ -22,6 +22,10 @@ type Rollback struct {
 	Workspace *string
 	// SkipConsumers leaves out what consumerdata.Includes.
 	SkipConsumers bool
+	// IncludeConsumers also undoes the revisions that touched only consumers.
+	IncludeConsumers bool
+	// AsOf, unless it is 0, gives the result that the rollback had when that revision was the newest.
+	AsOf uint64
 }
 
 // Undo is the result of a Rollback.
@@ -30,6 +34,10 @@ type Undo struct {
 	Changes []store.Change
 	// Revisions lists the revisions in which an operator changed those entities, oldest first.
 	Revisions []uint64
+	// Kept lists the later revisions that stay because they touched only consumers, oldest first.
+	Kept []uint64
+	// AllKept means that operators have written such revisions, and no others.
+	AllKept bool
 	// Head is the store's position.
 	Head store.Position
 }
@@ -48,14 +56,53 @@ type entityKey struct{ kind, id string }
 
 // trail is what the log says about one entity, from the first revision that is undone.
 type trail struct {
-	// before and after are its bodies around the first change.
-	before, after []byte
+	// original and after are its bodies around the first change.
+	original, after []byte
+	// target is the body to return to: the one that revision keptIn wrote, or original if no kept revision changed it.
+	// The fields below count from that revision.
+	target []byte
+	keptIn uint64
+	// last is its body before an undone revision deleted it, or nil.
+	last []byte
+	// neededIn is a kept revision that wrote something that belongs to it, if only that makes it stay.
+	neededIn uint64
+	// hasFallenBack and isDropped are the steps of reconciler.fallBack.
+	hasFallenBack, isDropped bool
 	// revisions are the operators' revisions that changed it.
 	revisions []uint64
 	// writes and upkeep count its changes, and those for which isUpkeep holds.
 	writes, upkeep int
 	// deletedIn is the revision that last deleted it, or 0.
 	deletedIn uint64
+}
+
+// undoLog is what the log says about the revisions of a rollback.
+type undoLog struct {
+	tx     store.Tx
+	trails map[entityKey]*trail
+	// kept is Undo.Kept. undoesOthers means that an operator has written another revision.
+	kept         []uint64
+	undoesOthers bool
+	// keepsAny also counts the revisions that the gateway wrote.
+	keepsAny bool
+	// asOf holds the bodies at Rollback.AsOf of the entities that have changed since.
+	asOf map[entityKey][]byte
+}
+
+// current returns an entity's body before the rollback, or nil.
+func (l *undoLog) current(key entityKey) ([]byte, error) {
+	if body, found := l.asOf[key]; found {
+		return body, nil
+	}
+	return currentBody(l.tx, key.kind, key.id)
+}
+
+func changeTo(key entityKey, now, target []byte) store.Change {
+	change := store.Change{Op: store.Put, Kind: key.kind, ID: key.id, Before: slices.Clone(now), Body: target}
+	if target == nil {
+		change.Op = store.Delete
+	}
+	return change
 }
 
 // Preview is Undo in a transaction of its own.
@@ -70,19 +117,19 @@ func (h *History) Preview(ctx context.Context, r Rollback) (out Undo, err error)
 // Undo returns the changes that make a rollback in tx. Errors are ErrFutureRevision, a *GoneError, a
 // *DependentError or a store error.
 func (h *History) Undo(tx store.Tx, r Rollback) (Undo, error) {
-	trails, err := h.readTrails(tx, r)
+	log, err := h.readLog(tx, r)
 	if err != nil {
 		return Undo{}, err
 	}
 
-	out := Undo{Head: tx.Position()}
-	for key, t := range trails {
-		now, err := currentBody(tx, key.kind, key.id)
+	out := Undo{Head: tx.Position(), Kept: log.kept, AllKept: len(log.kept) > 0 && !log.undoesOthers}
+	for key, t := range log.trails {
+		now, err := log.current(key)
 		if err != nil {
 			return Undo{}, err
 		}
 
-		old := t.before
+		old := t.target
 		if old != nil && !h.inWorkspace(key.kind, nil, old, r.Workspace) {
 			old = nil // the ID belonged to another workspace then
 		}
@@ -91,20 +138,21 @@ func (h *History) Undo(tx store.Tx, r Rollback) (Undo, error) {
 			continue
 		}
 
-		change := store.Change{Op: store.Put, Kind: key.kind, ID: key.id, Before: slices.Clone(now), Body: old}
-		if old == nil {
-			change.Op = store.Delete
-		}
-		out.Changes = append(out.Changes, change)
+		out.Changes = append(out.Changes, changeTo(key, now, old))
 	}
 
 	if r.SkipConsumers {
-		out.Changes = h.withoutConsumers(tx, out.Changes, trails)
+		out.Changes = h.withoutConsumers(log, out.Changes)
+	} else if log.keepsAny {
+		out.Changes, err = h.reconcile(log, out.Changes, r.Workspace)
+		if err != nil {
+			return Undo{}, err
+		}
 	}
 
 	SortChanges(out.Changes)
 	for _, change := range out.Changes {
-		t := trails[entityKey{change.Kind, change.ID}]
+		t := log.trails[entityKey{change.Kind, change.ID}]
 		onlyUpkeepFollowed := t.upkeep > 0 && t.writes == t.upkeep+1
 		if r.Alone && !isSameEntity(change.Before, t.after) && !onlyUpkeepFollowed {
 			return Undo{}, &DependentError{r.Revision, change.Kind, change.ID}
@@ -122,8 +170,8 @@ func SortChanges(changes []store.Change) {
 	slices.SortFunc(changes, func(a, b store.Change) int { return compareKeys(a.Kind, b.Kind, a.ID, b.ID) })
 }
 
-// readTrails reads the log from the first revision that a rollback undoes.
-func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, error) {
+// readLog reads the log from the first revision that a rollback undoes.
+func (h *History) readLog(tx store.Tx, r Rollback) (*undoLog, error) {
 	head := tx.Position().Revision
 	if r.Revision > head {
 		return nil, ErrFutureRevision
@@ -142,27 +190,19 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 		return nil, &GoneError{r.Revision, max(oldest, h.lastIrreversible(tx, oldest-1)+1) - lead}
 	}
 
-	trails := map[entityKey]*trail{}
+	log := &undoLog{tx: tx, trails: map[entityKey]*trail{}, asOf: map[entityKey][]byte{}}
 	irreversible := uint64(0)
 	err = eachChangeSet(tx, first, head, func(set *store.ChangeSet) {
+		if r.AsOf > 0 && set.To.Revision > r.AsOf {
+			log.noteUnseen(set)
+			return
+		}
+
 		isUndone := !r.Alone || set.To.Revision == first
 		if isUndone && !set.Reversible {
 			irreversible = set.To.Revision
 		}
-
-		for i := range set.Changes {
-			change := &set.Changes[i]
-			key := entityKey{change.Kind, change.ID}
-			if !h.isRestorable(change.Kind, r.Workspace) || isSameEntity(change.Before, change.Body) {
-				continue
-			}
-			if trails[key] == nil && isUndone {
-				trails[key] = &trail{before: slices.Clone(change.Before), after: slices.Clone(change.Body)}
-			}
-			if t := trails[key]; t != nil {
-				t.add(set, change, isUndone)
-			}
-		}
+		h.addToLog(log, r, set, isUndone)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read change log: %w", err)
@@ -171,7 +211,55 @@ func (h *History) readTrails(tx store.Tx, r Rollback) (map[entityKey]*trail, err
 	if irreversible > 0 {
 		return nil, &GoneError{r.Revision, irreversible + 1 - lead}
 	}
-	return trails, nil
+	return log, nil
+}
+
+// addToLog adds a revision's changes to the trails of their entities.
+func (h *History) addToLog(log *undoLog, r Rollback, set *store.ChangeSet, isUndone bool) {
+	visible, _ := h.filterChanges(set, r.Workspace)
+	mayStay := !r.Alone && !r.IncludeConsumers && !isUpkeep(set.Summary)
+	stays := mayStay && h.touchesOnlyConsumers(visible)
+	log.keepsAny = log.keepsAny || stays
+	switch {
+	case authorOf(set) != ByOperator:
+	case stays:
+		log.kept = append(log.kept, set.To.Revision)
+	case !log.undoesOthers:
+		log.undoesOthers = h.isOperatorChange(set, visible)
+	}
+
+	for i := range set.Changes {
+		change := &set.Changes[i]
+		if !h.isRestorable(change.Kind, r.Workspace) || isSameEntity(change.Before, change.Body) {
+			continue
+		}
+
+		key := entityKey{change.Kind, change.ID}
+		t := log.trails[key]
+		if t == nil && isUndone {
+			original := slices.Clone(change.Before)
+			t = &trail{original: original, target: original, after: slices.Clone(change.Body)}
+			log.trails[key] = t
+		}
+
+		switch {
+		case t == nil:
+		case stays && !r.SkipConsumers: // that option decides by entity, not by revision
+			*t = trail{original: t.original, target: slices.Clone(change.Body), keptIn: set.To.Revision}
+		default:
+			t.add(set, change, isUndone)
+		}
+	}
+}
+
+// noteUnseen takes a revision after Rollback.AsOf.
+func (l *undoLog) noteUnseen(set *store.ChangeSet) {
+	for _, change := range set.Changes {
+		key := entityKey{change.Kind, change.ID}
+		if _, found := l.asOf[key]; !found {
+			l.asOf[key] = slices.Clone(change.Before)
+		}
+	}
 }
 
 // add counts a change of the entity.
@@ -182,6 +270,8 @@ func (t *trail) add(set *store.ChangeSet, change *store.Change, isUndone bool) {
 	}
 	if isUpkeep(set.Summary) {
 		t.upkeep++
+	} else if change.Op == store.Delete {
+		t.last = slices.Clone(change.Before)
 	}
 	if isUndone && authorOf(set) == ByOperator {
 		t.revisions = append(t.revisions, set.To.Revision)

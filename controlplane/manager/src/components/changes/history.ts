@@ -11,6 +11,8 @@ export interface Revision extends RevisionSummary {
   author: 'operator' | 'gateway' | 'kubernetes'
   restorable: boolean
   operator_change: boolean
+  /** Whether it changed only consumers, so that a rollback past it keeps it. */
+  consumers_only: boolean
 }
 
 /** The ID of a service or of a route, to select the changes that affected it. */

@@ -254,7 +254,7 @@ async function showRollback() {
             appearance="secondary"
             :data-testid="`revision-undo-${r.revision}`"
             size="small"
-            @click="rollback?.open({ revision: r.revision, alone: true, skip_consumers: false })"
+            @click="rollback?.open({ revision: r.revision, alone: true })"
           >
             Undo<span class="sluice-hidden"> only revision {{ r.revision }}</span>
           </KButton>
@@ -265,7 +265,7 @@ async function showRollback() {
             appearance="tertiary"
             :data-testid="`revision-restore-${r.revision}`"
             size="small"
-            @click="rollback?.open({ revision: r.revision, alone: false, skip_consumers: false })"
+            @click="rollback?.open({ revision: r.revision, alone: false })"
           >
             <span>
               Roll back to here<span class="sluice-hidden">, revision {{ r.revision }},</span>

@@ -9,18 +9,23 @@ import type { Revision } from '@/components/changes/history'
 import { describeRevision } from '@/components/changes/words'
 import { useDialogFocus } from '@/composables/useDialogFocus'
 import { useNotify } from '@/composables/useNotify'
-import { changesAfter, countAfter, latestChanges } from './later'
+import { plural } from '@/format'
+import { countAfter, latestChanges, undoneAfter } from './later'
 
 /** The revision to return to, or with alone the only one to undo. */
 interface Rollback {
   revision: number
   alone: boolean
-  skip_consumers: boolean
+  skip_consumers?: boolean
+  /** Also undoes the revisions that changed only consumers. */
+  include_consumers?: boolean
 }
 interface Preview extends Rollback, Changes {
   head: number
   /** The first of the operators' changes that are undone, if there are several. */
   first_undone: number | null
+  /** The later revisions that stay, because they changed only consumers. */
+  kept_revisions: number[]
   /** Why the rollback would fail. */
   refusal: string | null
   warnings: string[]
@@ -39,14 +44,16 @@ const preview = ref<Preview>()
 const firstAlone = ref<Preview>()
 const latest = ref<Page<Revision>>({ data: [] })
 const mostListed = 5
-const later = computed(() => changesAfter(latest.value, preview.value?.revision ?? 0))
+const later = computed(() => undoneAfter(latest.value, preview.value?.revision ?? 0, preview.value?.include_consumers))
 const restoring = ref(false)
 /** The rollback whose preview is awaited. Meanwhile the dialog shows the preview of other options, which must not be carried out. */
 const requested = shallowRef<Rollback>()
 const warnings = computed(() => [...preview.value?.warnings ?? [], ...(preview.value?.problems ?? []).map((p) => p.text)])
 
-function fetchPreview({ revision, alone, skip_consumers }: Rollback) {
-  return adminAPI.get<Preview>(`history/${revision}/preview`, { global: props.global, headers: effectHeader, params: { alone, skip_consumers } })
+const optionsOf = ({ alone, skip_consumers = false, include_consumers = false }: Rollback) => ({ alone, skip_consumers, include_consumers })
+
+function fetchPreview(rollback: Rollback) {
+  return adminAPI.get<Preview>(`history/${rollback.revision}/preview`, { global: props.global, headers: effectHeader, params: optionsOf(rollback) })
 }
 
 async function fetchFirstAlone(p: Preview) {
@@ -99,7 +106,7 @@ async function restore() {
   restoring.value = true
   try {
     // Send the previewed head, so that later changes are not reverted unseen.
-    await adminAPI.post(`history/${p.revision}/restore`, { head: p.head, alone: p.alone, skip_consumers: p.skip_consumers }, { global: props.global })
+    await adminAPI.post(`history/${p.revision}/restore`, { head: p.head, ...optionsOf(p) }, { global: props.global })
     done(p.alone ? `Undid revision ${p.revision}.` : `Rolled back to revision ${p.revision}.`)
     close()
     emit('done')
@@ -157,7 +164,7 @@ async function restore() {
         data-testid="rollback-later"
       >
         <p>
-          <b>This keeps revision {{ preview.revision }}, and undoes {{ countAfter(latest, preview.revision) }}</b>{{
+          <b>This keeps revision {{ preview.revision }}, and undoes {{ countAfter(latest, preview.revision, preview.include_consumers) }}</b>{{
             preview.skip_consumers ? ', except what belongs to consumers' : '' }}:
         </p>
         <ul>
@@ -170,6 +177,12 @@ async function restore() {
           <li v-if="later.length > mostListed">and earlier ones</li>
         </ul>
       </div>
+      <p
+        v-if="preview.kept_revisions.length"
+        data-testid="rollback-kept"
+      >
+        It also keeps {{ plural(preview.kept_revisions.length, 'later change') }} of consumers, such as sign-ups and revocations.
+      </p>
       <p v-if="firstAlone">
         <KButton
           appearance="secondary"
@@ -184,8 +197,15 @@ async function restore() {
       <KCheckbox
         data-testid="rollback-skip-consumers"
         label="Skip consumers, their groups and what belongs to them"
-        :model-value="preview.skip_consumers"
-        @update:model-value="(skip: boolean) => preview && open({ ...preview, skip_consumers: skip })"
+        :model-value="!!preview.skip_consumers"
+        @update:model-value="(skip: boolean) => preview && open({ ...preview, skip_consumers: skip, include_consumers: false })"
+      />
+      <KCheckbox
+        v-if="preview.kept_revisions.length || (preview.include_consumers && !preview.alone)"
+        data-testid="rollback-include-consumers"
+        label="Also undo sign-ups, revocations and other changes of consumers"
+        :model-value="!!preview.include_consumers"
+        @update:model-value="(include: boolean) => preview && open({ ...preview, include_consumers: include, skip_consumers: false })"
       />
       <p>These changes become a new revision:</p>
       <ChangeList

@@ -8,8 +8,12 @@ export const latestChanges = (): Promise<Page<Revision>> => revisions({ operator
 
 export const changesAfter = (latest: Page<Revision>, revision: number): Revision[] => latest.data.filter((r) => r.revision > revision)
 
+/** Those of changesAfter that a rollback undoes. */
+export const undoneAfter = (latest: Page<Revision>, revision: number, includeConsumers = false): Revision[] =>
+  changesAfter(latest, revision).filter((r) => includeConsumers || !r.consumers_only)
+
 /** Such as "3 later changes". */
-export function countAfter(latest: Page<Revision>, revision: number): string {
-  const { length } = changesAfter(latest, revision)
-  return `${latest.offset && length === latest.data.length ? 'at least ' : ''}${plural(length, 'later change')}`
+export function countAfter(latest: Page<Revision>, revision: number, includeConsumers = false): string {
+  const mayHaveMore = latest.offset && changesAfter(latest, revision).length === latest.data.length
+  return `${mayHaveMore ? 'at least ' : ''}${plural(undoneAfter(latest, revision, includeConsumers).length, 'later change')}`
 }
