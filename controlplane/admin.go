@@ -32,11 +32,12 @@ func (c *ControlPlane) openAdmin(context.Context) error {
 
 	c.collisions = &isolation.Scanner{Store: c.store}
 	c.lostWrites = lostwrites.New(lostwrites.Options{
-		Store:  c.store,
-		Fleet:  c.fleet(),
-		Kinds:  c.catalog.StreamedKinds(),
-		Traits: c.registry.DeclaredEntity,
-		Logger: c.log.Named("store"),
+		Store:   c.store,
+		Fleet:   c.fleet(),
+		Kinds:   c.catalog.StreamedKinds(),
+		Traits:  c.registry.DeclaredEntity,
+		Revoker: c.catalog,
+		Logger:  c.log.Named("store"),
 	})
 	if pg := state.Postgres(c.store); pg != nil {
 		pg.OnLostWrites(c.lostWrites.Witness)

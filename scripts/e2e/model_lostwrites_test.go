@@ -67,13 +67,30 @@ func (m *modelRun) failOverToLaggingStandby(beforePromotion func(lostWrites)) lo
 // promoteLagging promotes a lagging standby under a running control plane. The nodes follow by themselves.
 func (m *modelRun) promoteLagging() {
 	defer m.record(ledgerLost{})
-	lost := m.failOverToLaggingStandby(m.acceptLoss)
-	m.awaitLostAccess(lost)
+	m.failOverToLaggingStandby(m.acceptLossExceptDeletions)
+	m.awaitProblem(causeLostWrites, modelControlPlane)
 	m.syncAndCheckNodes()
-	if m.rnd.IntN(2) == 0 {
-		m.deleteKeyOf(lost.consumer, m.state.consumers[lost.consumer])
-	}
 	m.release()
+}
+
+// acceptLossExceptDeletions reverts the writes in the model, except those that a running control plane repeats.
+func (m *modelRun) acceptLossExceptDeletions(lost lostWrites) {
+	for name, c := range lost.before.consumers {
+		now, exists := m.state.consumers[name]
+		if !exists {
+			delete(lost.before.consumers, name)
+			continue
+		}
+
+		if now.key == "" {
+			c.key = ""
+		}
+		if c.member && !now.member { // its ACL entry was either deleted or changed
+			c.member = len(m.c.get("/consumers/"+name+"/acls").list("data")) > 0
+		}
+		lost.before.consumers[name] = c
+	}
+	m.acceptLoss(lost)
 }
 
 // promoteUnnoticed promotes a lagging standby while no control plane runs that could notice the loss.

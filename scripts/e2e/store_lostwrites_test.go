@@ -35,8 +35,16 @@ func loseWrites(t *testing.T, beforePromotion func(*cluster)) (c *cluster, key s
 
 func TestNodesFollowAFailoverAtOnce(t *testing.T) {
 	t.Parallel()
-	c, key := loseWrites(t, func(*cluster) {})
-	c.awaitLostWrites(key, lostRouteChange, lostPluginProblem)
+	c, _ := loseWrites(t, func(*cluster) {})
+	eventually(t, waitTimeout, func() error { // nodes have followed once the route takes all methods again
+		c.nodes[0].checkDenies("leaked-secret")
+		return c.nodes[0].try("POST", "/api?apikey=second", nil).checkStatus(200)
+	}, c.control)
+	c.nodes[0].checkDenies("leaked-secret")
+	c.must("GET", "/key-auths/leaked-secret", nil, 404)
+	c.control.awaitOutput("repeated the deletions that the store had lost")
+	expectAllWords(t, c.cli().must("history", "--all"), "repeat of lost deletions")
+	c.awaitLostWrites(lostRouteChange, lostPluginProblem)
 	c.must("POST", "/consumers/c/key-auth", object{"key": "new"}, 201, waitForAll)
 	awaitEqual(t, "the status with a new key", 200, func() any { return c.nodes[0].try("GET", "/api?apikey=new", nil).status })
 	c.revokeKey("second")
@@ -44,14 +52,31 @@ func TestNodesFollowAFailoverAtOnce(t *testing.T) {
 	c.control.stop()
 	c.startUntilReady()
 	c.awaitState(c.nodes[0], "applied")
-	c.awaitLostWrites(key, lostRouteChange, lostPluginProblem)
-	c.revokeKey("leaked-secret")
+	c.awaitLostWrites(lostRouteChange, lostPluginProblem)
 	c.must("POST", "/routes/api/plugins", lostRestriction, 201)
 	c.awaitLostWrites(lostRouteChange)
 	expectAllWords(t, c.cli().must("nodes", "release"), lostRouteChange)
 	c.control.awaitOutput("released despite lost writes")
 	c.awaitLostWrites()
 	c.awaitEqualRootHashes()
+}
+
+func TestLostDeletionOfAConsumerIsRepeatedAndCanBeUndone(t *testing.T) {
+	t.Parallel()
+	db := newManagedPostgres(t)
+	c := newCluster(t, 1, "--store_url", db.url)
+	c.addProtectedAPI("secret")
+	db.promoteLagging(func() { c.must("DELETE", "/consumers/c", nil, 204, waitForAll) })
+
+	c.control.awaitOutput("repeated the deletions that the store had lost")
+	c.must("PUT", "/consumers/next", object{}, 200)
+	c.awaitEqualRootHashes()
+	c.nodes[0].checkDenies("secret")
+	c.awaitLostWrites()
+
+	repeated := c.get("/history?author=gateway&size=1").list("data")[0]["revision"]
+	c.cli().must("rollback", "--yes", "--only", fmt.Sprint(repeated))
+	c.nodes[0].get("/api?apikey=secret")
 }
 
 func TestStartOnAnOlderCopyHoldsNodes(t *testing.T) {

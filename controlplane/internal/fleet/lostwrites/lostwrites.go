@@ -9,10 +9,10 @@
 //   - The list is the set of lost writes that were neither repeated nor released. It is kept in the store.
 //
 // A loss is found in one of two ways:
-//   - A running control plane witnesses it: its replica, the local copy of the store, still has the writes. It lists them, and the nodes
-//     follow at once. See [Finder.Witness].
+//   - A running control plane witnesses it: its replica, the local copy of the store, still has the writes. It lists them, repeats
+//     the deletions of credentials and consumers, and then lets the nodes follow. See [Finder.Witness].
 //   - A control plane that starts on an older copy of the store learns of the writes from the nodes, which stay held until the list is empty.
-//     Nodes do not receive admins and tokens, so lost writes of those are not found this way.
+//     Nodes do not receive admins and tokens, so lost writes of those are not found this way. Nothing is deleted on a node's word.
 package lostwrites
 
 import (
@@ -50,9 +50,10 @@ type Options struct {
 	Store store.Store
 	Fleet Fleet
 	// Kinds are the entity kinds that are sent to nodes.
-	Kinds  []string
-	Traits Traits
-	Logger hclog.Logger
+	Kinds   []string
+	Traits  Traits
+	Revoker Revoker
+	Logger  hclog.Logger
 }
 
 // Finder lists lost writes. It is safe for concurrent use.
@@ -70,7 +71,7 @@ type Finder struct {
 
 	mu sync.Mutex
 	// witnessed has the losses from Witness that are not stored yet.
-	witnessed []*loss
+	witnessed []witnessedLoss
 	// compareErr is why the last comparison with a node failed.
 	compareErr error
 }
@@ -137,7 +138,7 @@ func (f *Finder) heldNodes() []nodelist.NodeStatus {
 // Witness notes that the store has changed from before to after, which lacks some of its commits. It does not
 // write, so the store can call it while it replaces its replica.
 func (f *Finder) Witness(before, after store.Store) {
-	l, err := compareStores(before, after, f.o.Kinds)
+	l, err := f.compareStores(before, after)
 	if err != nil {
 		f.o.Logger.Error("cannot list the lost writes", "error", err)
 		l.Truncated = true
@@ -186,7 +187,7 @@ func (f *Finder) Refresh(ctx context.Context) {
 	}
 }
 
-// followWitnessed stores the losses from Witness, and then lets the nodes follow.
+// followWitnessed stores the losses from Witness, repeats their revocations, and then lets the nodes follow.
 func (f *Finder) followWitnessed(ctx context.Context) error {
 	for {
 		f.mu.Lock()
@@ -195,7 +196,10 @@ func (f *Finder) followWitnessed(ctx context.Context) error {
 		if len(queue) == 0 {
 			return nil
 		}
-		if err := f.save(ctx, queue[0]); err != nil {
+		if err := f.save(ctx, queue[0].loss); err != nil {
+			return err
+		}
+		if err := f.repeatRevocations(ctx, queue[0]); err != nil {
 			return err
 		}
 		if err := f.raiseAbove(ctx, queue[0].Served); err != nil {

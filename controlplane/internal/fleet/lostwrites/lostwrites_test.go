@@ -34,6 +34,8 @@ type fixture struct {
 	at     store.Position
 	// onCommand can delay or fail a command.
 	onCommand func(node string) error
+	// revokes means that the kind gives access.
+	revokes bool
 }
 
 func newFixture(t *testing.T, stored, served bodies) *fixture {
@@ -44,7 +46,7 @@ func newFixture(t *testing.T, stored, served bodies) *fixture {
 	}
 	t.Cleanup(func() { _ = s.Close() })
 	f := &fixture{t: t, served: served, onCommand: func(string) error { return nil }}
-	f.Finder = New(Options{Store: s, Fleet: f, Kinds: []string{"k"}, Logger: hclog.NewNullLogger()})
+	f.Finder = New(Options{Store: s, Fleet: f, Kinds: []string{"k"}, Revoker: f, Logger: hclog.NewNullLogger()})
 	f.at = f.write(stored)
 	f.start = f.at
 	f.at.Revision++

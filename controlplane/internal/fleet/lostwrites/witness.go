@@ -11,14 +11,24 @@ import (
 	"github.com/sluice-gateway/sluice/shared/roothash"
 )
 
+// witnessedLoss is a loss that this control plane has seen in its own replica.
+type witnessedLoss struct {
+	*loss
+
+	// fork is the last revision that the store has not lost, and revoked the result of lostRevocations.
+	fork    uint64
+	revoked map[key]bool
+}
+
 // compareStores returns the writes that the store before has and the store after lacks. The loss is not nil, even after an error.
-func compareStores(before, after store.Store, kinds []string) (*loss, error) {
+func (f *Finder) compareStores(before, after store.Store) (w witnessedLoss, err error) {
 	served, _ := before.Position() // a replica has it in memory
 	l := newLoss(served, 0)
 	var earlier *loss
-	err := before.ViewCached(func(had store.Tx) error {
+	err = before.ViewCached(func(had store.Tx) error {
 		return after.ViewCached(func(has store.Tx) (err error) {
-			l.Searched = forkRevision(had, has)
+			w.fork = forkRevision(had, has)
+			l.Searched = w.fork
 			if !store.HasLost(has, served) {
 				l.Served = store.Position{Lineage: served.Lineage} // no revision was lost, so the generation need not be raised
 			}
@@ -28,11 +38,15 @@ func compareStores(before, after store.Store, kinds []string) (*loss, error) {
 			if err := l.addAccessRecords(had, has); err != nil || !l.hasRevisions() {
 				return err
 			}
-			return l.addDifferences(had, has, kinds)
+			if w.revoked, err = f.lostRevocations(had, w.fork); err != nil {
+				return err
+			}
+			return l.addDifferences(had, has, f.o.Kinds)
 		})
 	})
 
-	return merge(earlier, l), err
+	w.loss = merge(earlier, l)
+	return w, err
 }
 
 // readLostList returns the store's earlier list of lost writes, if that list itself was lost.
