@@ -132,6 +132,7 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 		}
 
 		if err := errors.Join(
+			q.Change.SaveExpiries(tx),
 			pruneOldRollouts(tx, earlier),
 			tx.SetMeta(metaActive, []byte(r.ID)),
 			tx.SetMeta(metaChanges, encoded),

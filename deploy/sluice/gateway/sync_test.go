@@ -285,7 +285,7 @@ func TestSyncKeepsACredentialsExpiry(t *testing.T) {
 	g.wantCommand(rootToken, "diff "+file("a", 900000000), 1, "ttl")
 	g.wantCommand(rootToken, "diff "+file("b", 900000), 0, "expires_at")
 	g.mustWrite(http.MethodPost, "/config", fmt.Sprintf(document, "a", 900000))
-	g.wantCommand(rootToken, "diff "+file("a", 90000), 0, "1 to update")
+	g.wantCommand(rootToken, "diff "+file("a", 90000), 0, "No changes.")
 }
 
 func TestConfigParseLocatesErrorsAndTakesFlags(t *testing.T) {

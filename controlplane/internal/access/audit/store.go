@@ -71,7 +71,7 @@ func (l *Log) newTrackingTx(tx store.WriteTx, r *Request) *trackingTx {
 // ignoresKind reports whether changes to a kind are excluded from the log. Entities that nodes write at
 // runtime, such as OAuth 2.0 tokens, are not configuration changes.
 func (l *Log) ignoresKind(kind string, r *Request) bool {
-	if slices.Contains(l.o.IgnoreKinds, kind) || consumerdata.FollowsDeletion(kind) {
+	if slices.Contains(l.o.IgnoreKinds, kind) || consumerdata.IsBookkeeping(kind) {
 		return true
 	}
 	def := l.o.Kinds.ByKind(kind)

@@ -23,6 +23,18 @@ type Recorder struct {
 	observe Observer
 	changes []store.Change
 	index   map[[2]string]int
+	// expiries are the records of consumerdata.KindExpiries that were written.
+	expiries []store.Change
+}
+
+// SaveExpiries writes the expiries that a dry run has noted, for changes that are committed later.
+func (r *Recorder) SaveExpiries(tx store.WriteTx) error {
+	for _, e := range r.expiries {
+		if err := tx.PutLocal(consumerdata.KindExpiries, e.ID, e.Body, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Changes returns each changed entity once, with its body before and after.
@@ -92,14 +104,19 @@ func (t *recordingTx) Delete(kind, id string) error {
 }
 
 func (t *recordingTx) PutLocal(kind, id string, body []byte, indexes []store.Index) error {
-	if !consumerdata.FollowsDeletion(kind) { // the deletion is recorded
+	if !consumerdata.IsBookkeeping(kind) {
 		t.r.LocalKind = kind
+	}
+	if kind == consumerdata.KindExpiries && t.r.Keep == nil {
+		t.r.expiries = append(t.r.expiries, store.Change{ID: id, Body: bytes.Clone(body)})
 	}
 	return t.WriteTx.PutLocal(kind, id, body, indexes)
 }
 
 func (t *recordingTx) DeleteLocal(kind, id string) error {
-	t.r.LocalKind = kind
+	if !consumerdata.IsBookkeeping(kind) {
+		t.r.LocalKind = kind
+	}
 	return t.WriteTx.DeleteLocal(kind, id)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/expiry"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // Expire deletes expired entities. After the first call, its cost is proportional to what has changed or expired since the previous call.
@@ -29,6 +30,18 @@ func (c *Catalog) Expire(ctx context.Context) error {
 		return nil
 	})
 	return err
+}
+
+// ExpiresAt returns the stored expiry of an entity that was just listed, or nil. If the entity is gone, it returns store.ErrNotFound.
+func (c *Catalog) ExpiresAt(kind, id string) (at any, err error) {
+	err = c.o.Store.ViewCached(func(tx store.Tx) error {
+		body, err := tx.Get(kind, id)
+		if err == nil {
+			at = schema.Peek(body, schema.ExpiresAt)[schema.ExpiresAt]
+		}
+		return err
+	})
+	return at, err
 }
 
 // removeIfExpired leaves an entity that a write has renewed or deleted meanwhile.

@@ -56,7 +56,7 @@ func TestExpireKeepsAKeyThatWasJustRenewed(t *testing.T) {
 		document := annWithKey(`"k", "ttl": 60, "id": "` + syncedID + `"`)
 		w.load(document)
 		time.Sleep(time.Hour)
-		slow.overtake = func() { w.load(document) }
+		slow.overtake = func() { w.load(annWithKey(`"k", "expires_at": 4000000000, "id": "` + syncedID + `"`)) }
 		err = sweeper.Expire(t.Context())
 		if got := w.count("keyauth_credentials"); err != nil || got != 1 {
 			t.Errorf("got %d keys (%v), want 1", got, err)

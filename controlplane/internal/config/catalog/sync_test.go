@@ -202,13 +202,13 @@ func TestSyncOnlyShortensTheLifeOfAKey(t *testing.T) {
 	})
 }
 
-func TestLoadWithoutSyncRestartsTheLifeOfAKey(t *testing.T) {
+func TestLoadWithoutSyncKeepsTheLifeOfAKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t)
 		w.reopen(catalog.Options{})
 		for range 2 {
 			w.load(annWithKey(`"k", "ttl": 100`))
-			time.Sleep(time.Minute)
+			time.Sleep(30 * time.Second)
 		}
 		got, err := w.Get(t.Context(), w.def("keyauth_credentials"), catalog.Key{Value: "k"}, catalog.Scope{})
 		if err != nil || got["ttl"] != int64(40) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -282,6 +283,10 @@ func (c *Catalog) DeleteWorkspace(ctx context.Context, key Key, cascade bool) (w
 			return reject.ErrDefaultWorkspace
 		}
 		if err := c.scopedToWorkspace(workspace).clearWorkspace(tx, cascade); err != nil {
+			return err
+		}
+
+		if err := consumerdata.ForgetExpiries(tx, workspace, func(string, *consumerdata.Expiry) bool { return true }); err != nil {
 			return err
 		}
 

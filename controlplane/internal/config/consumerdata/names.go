@@ -22,8 +22,10 @@ const kindDeletedNames = "deleted_consumer_names"
 // forgetBatch bounds the records that one transaction of ForgetNames deletes.
 const forgetBatch = 4096
 
-// FollowsDeletion reports whether a local kind is only written along with the deletion of a consumer.
-func FollowsDeletion(kind string) bool { return kind == KindRetiredIDs || kind == kindDeletedNames }
+// IsBookkeeping reports whether a local kind only holds notes about consumers and credentials, which nobody writes directly.
+func IsBookkeeping(kind string) bool {
+	return kind == KindRetiredIDs || kind == kindDeletedNames || kind == KindExpiries
+}
 
 // Names is what a consumer was called when it was deleted.
 type Names struct {

@@ -97,17 +97,6 @@ func (f *flattener) rejectMisspelledIn(record schema.Object, at docPath, field s
 	}
 }
 
-// ignoreLookupWithoutSelection drops the lookup of a full replace, which leaves nothing to look up.
-func (f *flattener) ignoreLookupWithoutSelection() {
-	looksUp := slices.ContainsFunc(lookupKinds, func(kind string) bool { return len(f.info.Lookup[kind]) > 0 })
-	if looksUp && len(f.info.Tags) == 0 {
-		f.warn(docPath{"_info", "default_lookup_tags"}, "ignored without select_tags: the document replaces all entities, also those with these tags")
-		for _, kind := range lookupKinds {
-			f.info.Lookup[kind] = nil
-		}
-	}
-}
-
 // forgiveInfo passes the errors in _info to ignored, so that they do not reject the document.
 func (f *flattener) forgiveInfo(ignored func(problems any)) {
 	if problems := f.errs["_info"]; problems != nil {

@@ -11,7 +11,6 @@ func TestIgnoredInfoIsAWarning(t *testing.T) {
 	t.Parallel()
 	w := newFixture(t)
 	for info, want := range map[string]string{
-		"{default_lookup_tags: {services: [a]}}":                  "default_lookup_tags",
 		"{owner: ops, git_tag: v1}":                               "git_tag, owner",
 		"{defaults: {consumer: {}}}":                              "consumer",
 		"{select_tags: [a], select_tag: [b]}":                     "select_tag",

@@ -32,6 +32,7 @@ type Catalog interface {
 	Declare(ctx context.Context, d bulk.Declaration) (bulk.DeclareResult, error)
 	Preview(ctx context.Context, d bulk.Declaration) (*bulk.Preview, error)
 	Dump(ctx context.Context, workspace string, o bulk.DumpOptions) (*bulk.Dump, error)
+	ExpiresAt(kind, id string) (any, error)
 }
 
 // Options configures a Service.
@@ -186,8 +187,6 @@ func (s *Service) parseAndDeclare(ctx context.Context, document io.Reader, o dec
 	if s.ignoredInfo != nil {
 		selection = bulk.Selection{SkipConsumers: selection.SkipConsumers}
 		f.forgiveInfo(s.ignoredInfo)
-	} else if !o.merge {
-		f.ignoreLookupWithoutSelection()
 	}
 	declaration := bulk.Declaration{
 		Workspace:       f.targetWorkspace(top, o.workspace),

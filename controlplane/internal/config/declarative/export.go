@@ -2,11 +2,13 @@ package declarative
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -40,7 +42,7 @@ func (s *Service) WriteExport(ctx context.Context, dst io.Writer, workspace stri
 		if name != defaultWorkspace && !def.Schema.Workspaceable {
 			continue
 		}
-		if err := w.writeKind(ctx, dst, in, def, omitted); err != nil {
+		if err := s.writeKind(ctx, &w, dst, in, def, omitted); err != nil {
 			return err
 		}
 	}
@@ -49,7 +51,7 @@ func (s *Service) WriteExport(ctx context.Context, dst io.Writer, workspace stri
 
 // writeKind writes the entities of a kind, or nothing if there are none. omitted collects the IDs of
 // those that it leaves out.
-func (w *yamlWriter) writeKind(ctx context.Context, dst io.Writer, in catalog.API, def *entity.Def, omitted map[any]bool) error {
+func (s *Service) writeKind(ctx context.Context, w *yamlWriter, dst io.Writer, in catalog.API, def *entity.Def, omitted map[any]bool) error {
 	first := true
 	return eachEntity(ctx, in, def, func(o schema.Object) error {
 		omit := managed.IsObject(o)
@@ -63,6 +65,17 @@ func (w *yamlWriter) writeKind(ctx context.Context, dst io.Writer, in catalog.AP
 				o[name] = ref["id"] // as in Kong's exports
 				omit = omit || omitted[ref["id"]]
 			}
+		}
+
+		if def.Schema.TTL && o["ttl"] != nil { // a ttl would start again when the export is loaded
+			at, err := s.o.Catalog.ExpiresAt(def.Kind(), schema.GetString(o, "id"))
+			if errors.Is(err, store.ErrNotFound) {
+				omit = true
+			} else if err != nil {
+				return fmt.Errorf("read %s: %w", def.Kind(), err)
+			}
+			delete(o, "ttl")
+			o[schema.ExpiresAt] = at
 		}
 
 		if omit {

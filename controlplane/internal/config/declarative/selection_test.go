@@ -97,11 +97,17 @@ func TestSelectTags(t *testing.T) {
 		{name: "not a list", document: "_info: {select_tags: b}", err: `select_tags="expected an array"`},
 		{name: "not a tag", document: "_info: {select_tags: [1]}", err: "expected a non-empty string"},
 		{name: "not a record", document: "_info: [select_tags]", err: `_info="expected a record"`},
-		{name: "only lookup", document: "_info: {default_lookup_tags: {services: [a]}}", want: "services.name: "},
+		{name: "only lookup", document: "_info: {default_lookup_tags: {services: [a]}}", want: "services.name: a"},
+		{
+			name:     "only lookup, with the owner's plugin and another",
+			stored:   "routes: [{name: r, paths: [/], service: a, tags: [a], plugins: [{name: key-auth, tags: [a]}, {name: cors}]}]",
+			document: "_info: {default_lookup_tags: {services: [a]}}",
+			want:     "plugins.name: key-auth",
+		},
 		{
 			name:     "only lookup, with a reference",
 			document: "_info: {default_lookup_tags: {services: [a]}}\nroutes: [{paths: [/], service: a}]",
-			err:      "invalid reference",
+			want:     "services.name: a",
 		},
 		{
 			name:     "not a hash",

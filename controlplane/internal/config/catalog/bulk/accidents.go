@@ -72,7 +72,11 @@ func (r *replacer) skipsExpired(k *model.Kind, p *pendingEntity) bool {
 	if p.stored != nil || len(k.Referrers) > 0 || !r.w.View.IsExpired(k, p.out) {
 		return false
 	}
-	r.warnings.Add(originAt(k, p.index), "expires_at: is in the past, so the entity is left out")
+	if p.hasTTL {
+		r.warnings.Add(originAt(k, p.index), "ttl: has run out since the entity was first loaded, so it is left out; to renew it, set expires_at")
+	} else {
+		r.warnings.Add(originAt(k, p.index), "expires_at: is in the past, so the entity is left out")
+	}
 	return true
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -30,6 +31,11 @@ type pendingEntity struct {
 	// mistake is the result of checkMistakes, and contradictions are the fields that the input gives two values.
 	mistake        error
 	contradictions []schema.LostValue
+
+	// hasTTL means that the document gives it a ttl. remembered is the record with the ID expiryID, or nil.
+	hasTTL     bool
+	expiryID   string
+	remembered *consumerdata.Expiry
 }
 
 // Limits on the number and total size of the entities that are processed together.
@@ -101,8 +107,13 @@ func (r *replacer) processBatch(ctx context.Context, k *model.Kind, list []*pend
 			r.needsRetry = true
 			continue
 		}
-		if p.err == nil && r.skipsExpired(k, p) {
-			continue
+		if p.err == nil {
+			if err := r.rememberExpiry(k, p); err != nil {
+				return err
+			}
+			if r.skipsExpired(k, p) {
+				continue
+			}
 		}
 
 		if p.err == nil {
@@ -191,14 +202,14 @@ func (r *replacer) resolveEntity(k *model.Kind, p *pendingEntity) error {
 	if r.staysUntagged(k, id, in, stored) {
 		delete(in, model.FieldTags)
 	}
-	if r.keepsExpiry(k, in, stored) {
-		delete(in, "ttl")
-		in[schema.ExpiresAt] = stored[schema.ExpiresAt]
-	}
 
 	p.in = in
 	p.id = id
 	p.stored = stored
+	if err := r.keepExpiry(k, p, in); err != nil {
+		return err
+	}
+
 	p.err = r.checkReparenting(k, p)
 	if p.err == nil {
 		p.in, _, p.err = r.w.Validator.ExpandInput(k, in, r.op, stored, r.findPartial)

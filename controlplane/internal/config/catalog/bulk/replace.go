@@ -45,6 +45,7 @@ func (w *Workspace) Replace(
 		hasStored:   map[*model.Kind]bool{},
 		reviewer:    reviewer,
 		listedSNIs:  map[string][]string{},
+		expiries:    map[string]bool{},
 		began:       time.Now(),
 	}
 
@@ -125,6 +126,9 @@ func (w *Workspace) Replace(
 	if err := r.cascadeSelection(); err != nil {
 		return err
 	}
+	if err := r.forgetExpiries(); err != nil {
+		return err
+	}
 
 	r.warnings.SendTo(d.Warn)
 	if r.origins == nil && r.reviewer == nil {
@@ -177,6 +181,8 @@ type replacer struct {
 	isMigration bool
 	// migrationRecords are written, but do not count as changes.
 	migrationRecords []model.Ref
+	// expiries is the set of IDs that rememberExpiry has handled.
+	expiries map[string]bool
 	// names indexes the declared entities by kind.
 	names    map[string]*nameIndex
 	keys     conflict.KeyFinder

@@ -23,13 +23,13 @@ type Selection struct {
 	// Tags selects the stored entities that have all of them. The declared entities must have them too.
 	Tags []string
 	// Lookup holds, by kind, the tags of the unselected entities that declared ones may refer to. A kind
-	// with no tags allows no such reference, and an absent kind allows any.
+	// with no tags allows no such reference, and an absent kind allows any. Without Tags, all other entities are selected.
 	Lookup map[string][]string
 	// SkipConsumers leaves out the entities that consumerdata.Includes.
 	SkipConsumers bool
 }
 
-func (s Selection) isPartial() bool { return len(s.Tags) > 0 || s.SkipConsumers }
+func (s Selection) isPartial() bool { return len(s.Tags) > 0 || s.SkipConsumers || s.looksUp() }
 
 // selector finds the stored entities that a document stands for.
 type selector struct {
@@ -44,6 +44,8 @@ type selector struct {
 	// selected holds the IDs of the stored entities that a sync, or a replace with a Selection, deletes
 	// unless they are declared.
 	selected map[*model.Kind]map[string]bool
+	// shared holds the entities that unselectShared has found, each with its lookup tags.
+	shared   map[*model.Kind]map[string][]string
 	warnings review.Warnings
 	// attached counts the findings of warnOfAttached.
 	attached int
@@ -51,7 +53,15 @@ type selector struct {
 
 func newSelector(ctx context.Context, w *Workspace, tx store.Tx, selection Selection) selector {
 	sync, _ := ctx.Value(syncKey{}).(*Sync)
-	return selector{w: w, kinds: w.View.Kinds, tx: tx, selection: selection, sync: sync, selected: map[*model.Kind]map[string]bool{}}
+	return selector{
+		w:         w,
+		kinds:     w.View.Kinds,
+		tx:        tx,
+		selection: selection,
+		sync:      sync,
+		selected:  map[*model.Kind]map[string]bool{},
+		shared:    map[*model.Kind]map[string][]string{},
+	}
 }
 
 // hasAllTags reports whether an entity has every one of the tags. It is false if there are none.
@@ -86,7 +96,10 @@ func (r *selector) selectStored(ctx context.Context, k *model.Kind) error {
 	case !k.WorkspaceScoped && r.w.View.Workspace != model.DefaultWorkspace:
 		return nil
 	case whole:
-		return r.selectWorkspace(ctx, k)
+		if err := r.selectWorkspace(ctx, k); err != nil {
+			return err
+		}
+		return r.unselectShared(k)
 	}
 
 	ids, err := r.candidates(k)

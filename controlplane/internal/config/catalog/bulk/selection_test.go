@@ -136,6 +136,11 @@ func compareWithScan(t *testing.T, w *Workspace, tx store.Tx, selection Selectio
 		if err := scanned.selectByScan(k); err != nil {
 			return err
 		}
+		if len(selection.Tags) == 0 {
+			if err := scanned.unselectShared(k); err != nil {
+				return err
+			}
+		}
 		if !maps.Equal(indexed.selected[k], scanned.selected[k]) {
 			return fmt.Errorf("%+v in workspace %q selects %v, want %v", selection, w.View.Workspace, indexed.selected[k], scanned.selected[k])
 		}

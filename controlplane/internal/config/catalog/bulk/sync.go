@@ -7,10 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -138,18 +136,4 @@ func (r *replacer) vaultPrefixes() (prefixes []string, err error) {
 func (r *selector) staysUntagged(k *model.Kind, id string, in, stored schema.Object) bool {
 	tags, _ := in[model.FieldTags].([]any)
 	return r.sync != nil && r.selected[k][id] && stored[model.FieldTags] == nil && len(tags) == len(r.selection.Tags) && hasAllTags(in, r.selection.Tags)
-}
-
-// keepsExpiry reports whether a sync leaves a credential's expiry as it is, instead of restarting its ttl.
-func (r *selector) keepsExpiry(k *model.Kind, in, stored schema.Object) bool {
-	at, expires := schema.Expiry(stored)
-	if r.sync == nil || !k.Schema.TTL || !expires || validate.TTL(k, in) != nil {
-		return false
-	}
-	if key := k.Identity(in); key != "" && key != k.Identity(stored) {
-		return false // a new key under the old ID
-	}
-	seconds, _ := in["ttl"].(int64)
-	left := at.Sub(r.w.View.Now())
-	return left > 0 && left <= time.Duration(seconds)*time.Second
 }
