@@ -48,6 +48,8 @@ type converter struct {
 	unprotected []string
 	// tools are those of the MCP route.
 	tools []any
+	// copyLimit bounds the copies of schemas, and validatorBytes counts those of request-validator. Both are in bytes.
+	copyLimit, validatorBytes int
 }
 
 // scope is what applies to the document, a path or an operation, including what it inherits.
@@ -87,7 +89,7 @@ func Convert(text []byte, o Options) (config map[string]any, warnings []string, 
 		return nil, nil, err
 	}
 
-	c := &converter{o: o, document: d, out: object{"_format_version": "3.0"}, names: map[string]bool{}}
+	c := &converter{o: o, document: d, out: object{"_format_version": "3.0"}, names: map[string]bool{}, copyLimit: copyLimit(root)}
 	if isSwagger(root) {
 		c.completeSwagger()
 	}

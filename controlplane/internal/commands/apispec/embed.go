@@ -3,7 +3,6 @@ package apispec
 import (
 	"encoding/json"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -19,6 +18,16 @@ var documentPlugins = map[string]struct{ field, flag string }{
 // indentation never makes one too large.
 const maxIndentedBytes = 8 << 20
 
+// A plugin's config cannot refer to another's, so each gets a copy of the schemas that it needs. Where schemas link to
+// each other, that is all of them. The copies may take copyAllowance bytes, plus maxCopies times the document as JSON.
+const (
+	copyAllowance = 4 << 20
+	maxCopies     = 4
+)
+
+// copyLimit returns how many bytes the copies may take together.
+func copyLimit(root object) int { return copyAllowance + maxCopies*len(embed(root, "")) }
+
 // embedding is a plugin's config that needs the document for the paths of a scope.
 type embedding struct {
 	plugin string
@@ -33,8 +42,14 @@ func (c *converter) embedDocuments() error {
 	}
 	texts := c.encodeDocuments("  ", maxIndentedBytes)
 	if texts == nil {
-		texts = c.encodeDocuments("", math.MaxInt)
+		texts = c.encodeDocuments("", c.copyLimit)
 	}
+	if texts == nil {
+		return fmt.Errorf("%d plugins would each copy the schemas of their operations, over %d MiB together: "+
+			"set plugins, servers and service defaults on the document instead of its paths and operations, or split it",
+			len(c.embeddings), c.copyLimit>>20)
+	}
+
 	for i, e := range c.embeddings {
 		e.config[documentPlugins[e.plugin].field] = texts[i]
 		if err := c.checkDocument(e.plugin, texts[i]); err != nil {

@@ -22,6 +22,8 @@ const generatedVersion = "draft202012"
 type validatorBuilder struct {
 	*converter
 	config object
+	// given has the fields that the author has set. They replace those of config.
+	given object
 	// version is the draft that the config selects.
 	version any
 }
@@ -31,7 +33,7 @@ type validatorBuilder struct {
 func (c *converter) completeValidator(plugin object, op *Operation, captures map[string]string) (object, error) {
 	given := merged(asObject(plugin["config"]), nil)
 	maps.DeleteFunc(given, func(_ string, v any) bool { return v == nil })
-	b := validatorBuilder{converter: c, config: object{}, version: c.validatorVersion(given)}
+	b := validatorBuilder{converter: c, config: object{}, given: given, version: c.validatorVersion(given)}
 	if b.version != nil {
 		b.config["version"] = b.version
 	}
@@ -43,7 +45,7 @@ func (c *converter) completeValidator(plugin object, op *Operation, captures map
 	}
 
 	if op.RequestBody != nil && op.RequestBody.Value != nil {
-		if err := b.addBody(op.RequestBody.Value, given["body_schema"] != nil); err != nil {
+		if err := b.addBody(op.RequestBody.Value); err != nil {
 			return nil, fmt.Errorf("requestBody: %w", err)
 		}
 	}
@@ -82,6 +84,16 @@ func (b *validatorBuilder) encode(s object) string {
 	return embed(s, "")
 }
 
+// countCopy fails once the generated schemas of all routes exceed copyLimit.
+func (b *validatorBuilder) countCopy(text string) error {
+	b.validatorBytes += len(text)
+	if b.validatorBytes <= b.copyLimit {
+		return nil
+	}
+	return fmt.Errorf("request-validator needs a copy of the linked schemas on each route, over %d MiB together: "+
+		"remove %s and use --validate, whose oas-validation keeps one copy", b.copyLimit>>20, pluginPrefix+validator)
+}
+
 func (b *validatorBuilder) warnUnchecked(format string, args ...any) {
 	b.warn("request-validator does not check %s; --validate does", fmt.Sprintf(format, args...))
 }
@@ -103,7 +115,7 @@ func (b *validatorBuilder) addParameter(from *openapi3.Parameter, captures map[s
 		return nil
 	case p.JSON, p.Style == "matrix" && out["name"] != p.Name: // a matrix value repeats the name
 		b.warnUnchecked("the value of the parameter %q", p.Name)
-	case placeholder != nil:
+	case placeholder != nil && b.given["parameter_schema"] == nil:
 		s, err := b.document.requestSchema(placeholder)
 		if err != nil {
 			return err
@@ -111,7 +123,12 @@ func (b *validatorBuilder) addParameter(from *openapi3.Parameter, captures map[s
 		if p.AllowEmpty {
 			s = orEmpty(s)
 		}
-		maps.Copy(out, object{"style": p.Style, "explode": p.Explode, "schema": b.encode(s)})
+
+		text := b.encode(s)
+		if err := b.countCopy(text); err != nil {
+			return err
+		}
+		maps.Copy(out, object{"style": p.Style, "explode": p.Explode, "schema": text})
 	}
 	if p.Style == "deepObject" {
 		maps.Copy(out, object{"style": p.Style, "indexed_arrays": true})
@@ -133,7 +150,7 @@ func orEmpty(s object) object {
 }
 
 // addBody adds the content types of a body and, unless the author has written one, its schema.
-func (b *validatorBuilder) addBody(body *openapi3.RequestBody, hasOwnSchema bool) error {
+func (b *validatorBuilder) addBody(body *openapi3.RequestBody) error {
 	types := slices.Sorted(maps.Keys(body.Content))
 	if len(types) == 0 {
 		if body.Required {
@@ -143,7 +160,7 @@ func (b *validatorBuilder) addBody(body *openapi3.RequestBody, hasOwnSchema bool
 	}
 
 	b.config["allowed_content_types"] = types
-	if hasOwnSchema {
+	if b.given["body_schema"] != nil {
 		return nil
 	}
 
@@ -172,6 +189,9 @@ func (b *validatorBuilder) addBody(body *openapi3.RequestBody, hasOwnSchema bool
 		}
 		schemas[name] = b.encode(s)
 		chosen = cmp.Or(chosen, name)
+	}
+	if err := b.countCopy(schemas[chosen]); err != nil {
+		return err
 	}
 	b.config["body_schema"] = cmp.Or(schemas[chosen], "{}")
 
