@@ -32,7 +32,7 @@ var (
 	apiGet        = apiTraffic{"GET", 0.4, apiValues.search}
 	apiSmallJSON  = jsonTraffic("1 kB of JSON", 1000, 0.2)
 	apiMediumJSON = jsonTraffic("10 kB of JSON", 10_000, 0.125)
-	apiLargeJSON  = jsonTraffic("100 kB of JSON", 100_000, 0.1)
+	apiLargeJSON  = jsonTraffic("100 kB of JSON", 100_000, 0.055)
 	apiLargeText  = apiTraffic{"100 kB of text in one value", 0.6, func(v apiValues, suffix string) (_, body string) {
 		return "", `{"text":"` + v.prose(100_000) + suffix + `"}`
 	}}

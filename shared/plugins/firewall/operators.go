@@ -77,7 +77,7 @@ func (c checkpoint) Evaluate(tx plugintypes.TransactionState, _ string) bool {
 	}
 
 	test := func(value string) bool { return c.operator.mayMatch(tx, value, &in.budget) }
-	if !in.screen.mayMeet(in.program.conditions[c.ruleID], test) {
+	if !in.screen.mayMeet(in.program.conditions[c.ruleID], c.operator.dfa, test) {
 		in.tx.RemoveRuleByID(c.ruleID)
 	}
 	return false

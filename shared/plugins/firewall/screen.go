@@ -8,6 +8,8 @@ import (
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
 	"github.com/corazawaf/coraza/v3/types"
 	"github.com/corazawaf/coraza/v3/types/variables"
+
+	"github.com/sluice-gateway/sluice/shared/internal/lazydfa"
 )
 
 const (
@@ -41,6 +43,8 @@ type source struct {
 type form struct {
 	values []string
 	edges  []edge
+	// list has the values for the DFAs. It is nil until one needs it.
+	list *lazydfa.List
 }
 
 // edge leads to the form after one more step. Most steps change nothing, and so lead back to the same form.
@@ -55,8 +59,8 @@ type step struct {
 	isMultiMatch bool
 }
 
-// mayMeet reports whether a value can meet the condition, whose operator is given as a test.
-func (s *screen) mayMeet(c *condition, test func(value string) bool) bool {
+// mayMeet reports whether a value can meet the condition, whose operator is given as a test. dfa is the operator's, or nil.
+func (s *screen) mayMeet(c *condition, dfa *lazydfa.DFA, test func(value string) bool) bool {
 	sources := make([]*source, 0, 16)
 	count := 0
 	bytes := 0
@@ -70,10 +74,10 @@ func (s *screen) mayMeet(c *condition, test func(value string) bool) bool {
 		return true
 	}
 
-	return slices.ContainsFunc(sources, func(from *source) bool { return s.anyMeets(&from.form, c, test) })
+	return slices.ContainsFunc(sources, func(from *source) bool { return s.anyMeets(&from.form, c, dfa, test) })
 }
 
-func (s *screen) anyMeets(f *form, c *condition, test func(value string) bool) bool {
+func (s *screen) anyMeets(f *form, c *condition, dfa *lazydfa.DFA, test func(value string) bool) bool {
 	if len(f.values) == 0 {
 		return false
 	}
@@ -82,10 +86,10 @@ func (s *screen) anyMeets(f *form, c *condition, test func(value string) bool) b
 		for _, name := range c.steps {
 			f = s.transform(f, step{name: name})
 		}
-		return slices.ContainsFunc(f.values, test)
+		return s.anyPasses(f, dfa, test)
 	}
 
-	if slices.ContainsFunc(f.values, test) {
+	if s.anyPasses(f, dfa, test) {
 		return true
 	}
 	for _, name := range c.steps {
@@ -98,6 +102,26 @@ func (s *screen) anyMeets(f *form, c *condition, test func(value string) bool) b
 		}
 	}
 	return false
+}
+
+// anyPasses reports whether a value passes the test. It tries only those that the DFA cannot rule out at once.
+func (s *screen) anyPasses(f *form, dfa *lazydfa.DFA, test func(value string) bool) bool {
+	if dfa == nil {
+		return slices.ContainsFunc(f.values, test)
+	}
+
+	if f.list == nil {
+		f.list = lazydfa.NewList(f.values)
+	}
+	for i := 0; ; i++ {
+		i = dfa.Skip(f.list, i, &s.in.budget)
+		if i == len(f.values) {
+			return false
+		}
+		if test(f.values[i]) {
+			return true
+		}
+	}
 }
 
 func (s *screen) source(t target) *source {
