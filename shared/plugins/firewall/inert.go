@@ -7,10 +7,12 @@ import (
 	"strings"
 
 	"github.com/corazawaf/coraza/v3/types/variables"
+
+	"github.com/sluice-gateway/sluice/shared/internal/lazydfa"
 )
 
-// An inert value is wholly the data URL of a raster image, or wholly the list in a browser's Accept header. Neither has room for an
-// attack, but 941130, 941170, 932235 and 932260 match ";base64" or "xhtml", and other rules match base64 by chance.
+// An inert value is wholly the data URL of a raster image, or wholly the list in an Accept or Accept-Encoding header. None has room for an
+// attack, but 941130, 941170, 932235 and 932260 match ";base64", "xhtml" or "gzip,", and other rules match base64 by chance.
 // Drop this file when the Core Rule Set passes such values.
 
 const (
@@ -24,17 +26,21 @@ const (
 	// acceptedType lists what browsers ask for, so that a client can choose no word.
 	acceptedType = `(?:\*/\*|(?:text|application|image|audio|video)/(?:\*|html|plain|css|xml|json|javascript|(?:xhtml|svg|xaml)\+xml|signed-exchange|` +
 		`x-ms-application|x-ms-xbap|x-shockwave-flash|vnd\.wap\.(?:wml|xhtml\+xml)|` + rasterTypes + `))(?:; ?(?:q=[01](?:\.\d{1,3})?|v=b\d))*`
+	// acceptedCoding lists the content codings that clients ask for.
+	acceptedCoding = `(?:\*|(?:x-)?(?:gzip|compress)|deflate|br|zstd|dc[bz]|identity)(?:; ?q=[01](?:\.\d{1,3})?)?`
 )
 
 var (
 	rasterType = regexp.MustCompile(`^(?:` + rasterTypes + `)$`)
-	acceptList = regexp.MustCompile(`^` + acceptedType + `(?:, ?` + acceptedType + `)+$`)
+	acceptList = regexp.MustCompile(`^(?:` + acceptedType + `(?:, ?` + acceptedType + `)+|` + acceptedCoding + `(?:, ?` + acceptedCoding + `)+)$`)
+	// acceptDFA rules out most values at their first bytes, far faster than acceptList.
+	acceptDFA = automata.DFA(acceptList.String())
 )
 
-func isInert(value string) bool {
+func isInert(value string, budget *lazydfa.Budget) bool {
 	image, isImage := strings.CutPrefix(value, "data:image/")
 	if !isImage {
-		return len(value) <= maxAccept && strings.Contains(value, "/") && acceptList.MatchString(value)
+		return len(value) <= maxAccept && acceptDFA.MayMatch(value, budget) && acceptList.MatchString(value)
 	}
 
 	subtype, data, isBase64 := strings.Cut(image, ";base64,")
@@ -77,7 +83,7 @@ func (in *inspection) inertNames() []string {
 	names := map[string]bool{}
 	size := 0
 	for _, a := range arguments {
-		if isInert(a.Value()) && !strings.Contains(a.Key(), `\`) && size+len(a.Key()) <= maxInertNames {
+		if isInert(a.Value(), &in.budget) && !strings.Contains(a.Key(), `\`) && size+len(a.Key()) <= maxInertNames {
 			names[strings.ToLower(a.Key())] = true
 			size += len(a.Key())
 		}
@@ -87,7 +93,7 @@ func (in *inspection) inertNames() []string {
 	}
 
 	for _, a := range arguments {
-		if name := strings.ToLower(a.Key()); names[name] && !isInert(a.Value()) {
+		if name := strings.ToLower(a.Key()); names[name] && !isInert(a.Value(), &in.budget) {
 			delete(names, name)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sluice-gateway/sluice/shared/internal/lazydfa"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 )
 
@@ -19,6 +20,7 @@ func TestInertValuesPass(t *testing.T) {
 	values := []string{
 		pixel, chromeAccept, "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8", "text/html, application/xhtml+xml, image/jxr, */*",
 		"application/json, text/plain, */*", "*/*", "data:image/png;base64,AAA/onabcde=", "data:image/png;base64,AAAA/etc/passwd/",
+		"gzip, deflate, br", "gzip,deflate", "gzip, deflate, br, zstd", "gzip;q=1.0, identity; q=0.5, *;q=0",
 	}
 	s := sampler{rand.New(rand.NewPCG(13, 14))}
 	for range 20 {
@@ -49,8 +51,9 @@ func TestTextInAnInertValueIsInspected(t *testing.T) {
 	values := []string{
 		"data:image/svg+xml;base64,PHN2Zy8+", "data:text/html;base64,PGI+", "data:image/png;name=a;base64,AAAA", "data:image/png;base64,AA==AA",
 		"data:image/png;base64,AA\nAA", pixel + "\n", chromeAccept + "\n", chromeAccept + ";a=b", chromeAccept + ",text/invoke-expression",
+		"gzip -d a", "gzip, br; curl x.example", "{gzip,br}",
 	}
-	for _, value := range []string{pixel, chromeAccept} {
+	for _, value := range []string{pixel, chromeAccept, "gzip, br"} {
 		for at := range len(value) + 1 {
 			values = append(values, value[:at]+scriptAttack+value[at:])
 		}
@@ -126,7 +129,7 @@ func FuzzInertValue(f *testing.F) {
 	f.Add(chromeAccept)
 
 	f.Fuzz(func(t *testing.T, value string) {
-		if isInert(value) && strings.Trim(value, base64Letters+":;,=*.- ") != "" {
+		if isInert(value, &lazydfa.Budget{}) && strings.Trim(value, base64Letters+":;,=*.- ") != "" {
 			t.Errorf("%q is inert", value)
 		}
 	})
