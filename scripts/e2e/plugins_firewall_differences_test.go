@@ -29,7 +29,7 @@ const (
 	linesAreJoined = "ModSecurity 3.0.9 drops the line breaks of a multipart field"
 	charsetIs415   = "Sluice responds with 415 to a charset that the rules cannot read"
 	attributesSeen = "Sluice's defaults inspect the attributes of XML"
-	harmlessPasses = "Sluice's defaults pass English that names a command, raster images and a browser's Accept header"
+	harmlessPasses = "Sluice's defaults pass prose that resembles a command, a call or a quote, raster images and a browser's Accept headers"
 	pathIsResolved = "Sluice's rules see the path after its dot segments are resolved"
 	elementNames   = "an array's first element is named 0 in Sluice, and array_0 in ModSecurity"
 )
@@ -53,7 +53,10 @@ var firewallDifferences = []firewallDifference{
 
 	{graphQLStrings, decisions{403, 200}, "defaults level2", []string{"GraphQL like SQL"}},
 
-	{harmlessPasses, decisions{403, 200}, "defaults", []string{"time in a sentence", "capital after a line break", "image as a data URL", "Accept as a value"}},
+	{harmlessPasses, decisions{403, 200}, "defaults", []string{
+		"time in a sentence", "capital after a line break", "aside after sleep", "Thai",
+		"image as a data URL", "Accept as a value", "Accept-Encoding as a value",
+	}},
 
 	{bodyIsDecoded, decisions{400, 200}, "defaults", []string{"gzip"}},
 	{bodyIsDecoded, decisions{400, 403}, "defaults", []string{"script tag in gzip"}},

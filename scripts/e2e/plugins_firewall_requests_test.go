@@ -115,6 +115,9 @@ func stockFalseAlarms() []firewallRequest {
 	return []firewallRequest{
 		firewallPost("time in a sentence", 403, jsonMedia, jsonNote("Last time it was closed again")),
 		firewallPost("capital after a line break", 403, jsonMedia, jsonNote("Thanks.\nMake sure to call me.")),
+		firewallPost("aside after sleep", 403, jsonMedia, jsonNote("I could not sleep (again) last night.")),
+		firewallPost("Thai", 403, jsonMedia, jsonNote("ตัวมันเอง")),
+		firewallPost("Accept-Encoding as a value", 403, jsonMedia, jsonNote("gzip, deflate, br")),
 		firewallPost("image as a data URL", 403, jsonMedia, jsonNote("data:image/gif;base64,R0lGODlhAQABAAAAACw=")),
 		firewallPost("Accept as a value", 403, jsonMedia, jsonNote("text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8")),
 	}

@@ -29,13 +29,26 @@ func adaptCoreRule(d seclang.Directive) seclang.Directive {
 		// 942290 lists MongoDB's operators. $expand is not $exp, and $top=5 and /$count are OData's. $notIn is Sequelize's.
 		operators := strings.TrimSuffix(strings.TrimPrefix(operator, `@rx (?i)\[?`), `\]?`)
 		d.Args[1] = `@rx (?i)(?:^|[^/])` + operators + `(?:[^\w=]|$|(?-i:[A-Z][a-z]))`
-	case isShellRule(d):
+	case hasAction(d, "id", shellRules...):
 		d.Args[1] = adaptShellOperator(operator)
+	case operator == coreClosingTag:
+		d.Args[1] = latinClosingTag
+	}
+
+	if hasActions := len(d.Args) > 2; hasActions {
+		d.Args[2] = adaptUnicodeSteps(d)
+		d.Args[2] = adaptCallSteps(d)
 	}
 
 	// Coraza lets ^ and $ match at every line, which the Core Rule Set does not expect.
 	d.Args[1] = strings.Replace(d.Args[1], "@rx ", "@rx (?-m)", 1)
 	return d
+}
+
+// hasAction reports whether a directive has an action with one of some values.
+func hasAction(d seclang.Directive, name string, values ...string) bool {
+	actions, _ := d.Actions() // groupStatements has read them
+	return slices.ContainsFunc(actions, func(a seclang.Action) bool { return a.Is(name) && slices.Contains(values, a.Value) })
 }
 
 // wholeNamesPattern turns a list of the Core Rule Set into a pattern for paths. An entry must not begin or end within a word,

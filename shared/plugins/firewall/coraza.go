@@ -69,6 +69,11 @@ var setUpCoraza = sync.OnceFunc(func() {
 		return newScreenedOperator(options)
 	})
 
+	plugins.RegisterTransformation(lookalikesStep, escapeLookalikes)
+	for _, syntax := range callSyntaxes {
+		plugins.RegisterTransformation(syntax.step, syntax.hideAsides)
+	}
+
 	plugins.RegisterAction("setenv", func() plugintypes.Action { return forbiddenAction{} })
 	for _, name := range []string{"inspectFile", "rbl"} {
 		plugins.RegisterOperator(name, func(plugintypes.OperatorOptions) (plugintypes.Operator, error) { return nil, errForbidden })

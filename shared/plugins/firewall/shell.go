@@ -1,11 +1,6 @@
 package firewall
 
-import (
-	"slices"
-	"strings"
-
-	"github.com/sluice-gateway/sluice/shared/nginxconf/seclang"
-)
+import "strings"
 
 // shellRules are the rules of paranoia level 1 that look for a Unix command. They take English for one in two ways:
 //
@@ -18,11 +13,6 @@ var shellRules = []string{
 	"932250", // short commands, also at the start
 	"932260", // longer commands, also at the start
 	"932340", // commands without arguments
-}
-
-func isShellRule(d seclang.Directive) bool {
-	actions, _ := d.Actions() // groupStatements has read them
-	return slices.ContainsFunc(actions, func(a seclang.Action) bool { return a.Is("id") && slices.Contains(shellRules, a.Value) })
 }
 
 // These are parts of the patterns of shellRules, each of which is (?i)(?:starts)gap, followed by its commands.
