@@ -171,7 +171,7 @@ func (h *Handler) handle(path string, get, post http.HandlerFunc) {
 	for _, path := range []string{path, path + "/{$}"} {
 		h.mux.HandleFunc("GET "+path, get)
 		if post != nil {
-			h.mux.HandleFunc("POST "+path, post)
+			h.mux.HandleFunc("POST "+path, refuseBrowsers(post))
 		}
 		h.mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Allow", allow)
@@ -181,6 +181,18 @@ func (h *Handler) handle(path string, get, post http.HandlerFunc) {
 			}
 			writeJSON(w, 405, map[string]any{"message": "Method not allowed"})
 		})
+	}
+}
+
+// refuseBrowsers keeps web pages from changing the node's state. Browsers send Origin with every POST. No origin is
+// allowed, not even the listener's own: it serves no pages, so such a page has rebound its DNS name.
+func refuseBrowsers(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
+			writeJSON(w, 403, map[string]any{"message": "a web page cannot change a node; send the request without Origin and Sec-Fetch-Site"})
+			return
+		}
+		next(w, r)
 	}
 }
 

@@ -3,6 +3,7 @@ package status_test
 import (
 	"bytes"
 	"encoding/json"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -162,6 +163,17 @@ func TestKongCompatibility(t *testing.T) {
 	})
 
 	const target = `{"id":"t1","upstream":null,"target":"a.test:80","weight":9,"tags":null,"created_at":0,"updated_at":0,"failover":false}`
+	for _, header := range []string{"Origin: https://page.test", "Origin: null", "Origin: http://example.com", "Sec-Fetch-Site: same-origin"} {
+		name, value, _ := strings.Cut(header, ": ")
+		r := httptest.NewRequest(http.MethodPost, "http://example.com/status/ready?status=draining", http.NoBody)
+		r.Header.Set(name, value)
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, r)
+		if w.Code != 403 || h.Draining() {
+			t.Fatalf("a drain with %s: %d, draining = %t, want a refusal", header, w.Code, h.Draining())
+		}
+	}
+
 	for _, test := range []struct {
 		method, path, body string
 		code               int
