@@ -52,7 +52,7 @@ func NewProgram(o Options) *command.Program {
 				return c.CheckHealth(ctx, c.Settings)
 			}),
 			command.DrainCommand(func(ctx context.Context, c *command.Invocation) error {
-				return command.Drain(ctx, c.Args, c.Settings.Listeners("status_listen"), c.Stdout)
+				return c.DrainNode(ctx, c.Settings)
 			}),
 			command.QuitCommand(program),
 			command.ReloadCommand(program, "reopen logs and reload certificates"),

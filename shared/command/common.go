@@ -21,7 +21,7 @@ func StartCommand(run func(context.Context, *Invocation) error) Command {
 		Group:      GroupProcess,
 		Everyday:   true,
 		SuggestFor: []string{"run", "serve"},
-		Help:       "Except on a data plane, --watch reloads declarative_config after each edit.\nIt requires database = off.",
+		Help:       "Except on a data plane, --watch reloads declarative_config after each edit.",
 	}
 }
 
@@ -90,8 +90,17 @@ func ReloadCommand(lock, summary string) Command {
 	}
 }
 
-func (c *Invocation) target(lock string) target {
-	return target{prefix: c.Settings.Path("prefix"), lock: lock, name: c.Name}
+func (c *Invocation) target(lock string) target { return c.targetIn(c.Settings.Path("prefix"), lock) }
+
+// targetIn returns the process that holds a lock on a prefix. The binary with both planes also finds a data plane there,
+// so that its commands need no role.
+func (c *Invocation) targetIn(prefix, lock string) target {
+	own := target{prefix: prefix, lock: lock, name: c.Name}
+	node := target{prefix: prefix, lock: dataPlaneLock, name: c.Name}
+	if c.SingleProcess && !own.mayRun() && node.mayRun() {
+		return node
+	}
+	return own
 }
 
 // VersionCommand returns the command "version", which prints the program's name and text.

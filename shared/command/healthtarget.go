@@ -58,42 +58,47 @@ func saveHealthTarget(planes []*settings.Settings) error {
 }
 
 // CheckHealth implements the command "health" for the settings of the control plane, the data plane or
-// both, in that order. It calls Health with the listeners that the process in the prefix has saved. It uses the
-// listeners in the settings instead if --status_listen is given, if none were saved, or if no process runs there.
-// If --prefix names a directory without a process, it fails rather than try the default status_listen.
+// both, in that order.
 func (c *Invocation) CheckHealth(ctx context.Context, planes ...*settings.Settings) error {
-	s := planes[len(planes)-1]
-	t := healthTargetOf(planes)
-	if !isSetByFlag(s, "status_listen") {
-		locks := []string{lockName(planes)}
-		if len(planes) > 1 {
-			locks = append(locks, dataPlaneLock) // the same binary with role = data_plane
-		}
-		prefix := planes[0].Path("prefix")
-		running := t.loadFrom(prefix, locks)
-		if !running && isSetByFlag(s, "prefix") && !s.IsSet("status_listen") && !isReadOnly(prefix) {
-			return fmt.Errorf("health: %s %w with the prefix %s", c.Name, lifecycle.ErrNotRunning, prefix)
-		}
+	t, err := c.findListeners(planes)
+	if err != nil {
+		return fmt.Errorf("health: %w", err)
 	}
 	return Health(ctx, t.Status, t.Other, c.Stdout)
 }
 
-// loadFrom reports whether a process may hold one of the locks on a prefix. It replaces t with what that
-// process has saved, if anything.
-func (t *healthTarget) loadFrom(prefix string, locks []string) (running bool) {
-	for _, lock := range locks {
-		process, err := lifecycle.Running(prefix, lock)
-		if errors.Is(err, lifecycle.ErrNotRunning) {
-			continue
-		}
-		var saved healthTarget
-		text, _ := os.ReadFile(healthFile(prefix, lock)) // missing while the process starts
-		if err == nil && json.Unmarshal(text, &saved) == nil && saved.PID == process.Pid {
-			*t = saved
-		}
-		return true
+// DrainNode implements the command "drain" for the same settings as CheckHealth.
+func (c *Invocation) DrainNode(ctx context.Context, planes ...*settings.Settings) error {
+	t, err := c.findListeners(planes)
+	if err != nil {
+		return fmt.Errorf("drain: %w", err)
 	}
-	return false
+	return Drain(ctx, c.Args, t.Status, c.Stdout)
+}
+
+// findListeners returns the listeners that the process in the prefix has saved. It returns those in the settings
+// instead if --status_listen is given, if none were saved, or if no process runs there.
+// If --prefix names a directory without a process, it fails rather than try the default status_listen.
+func (c *Invocation) findListeners(planes []*settings.Settings) (healthTarget, error) {
+	s := planes[len(planes)-1]
+	configured := healthTargetOf(planes)
+	if isSetByFlag(s, "status_listen") {
+		return configured, nil
+	}
+
+	t := c.targetIn(planes[0].Path("prefix"), lockName(planes))
+	process, err := t.running()
+	namesOnlyPrefix := isSetByFlag(s, "prefix") && !s.IsSet("status_listen")
+	if errors.Is(err, lifecycle.ErrNotRunning) && namesOnlyPrefix && !isReadOnly(t.prefix) {
+		return configured, err
+	}
+
+	var saved healthTarget
+	text, _ := os.ReadFile(healthFile(t.prefix, t.lock)) // missing while the process starts
+	if err == nil && json.Unmarshal(text, &saved) == nil && saved.PID == process.Pid {
+		return saved, nil
+	}
+	return configured, nil
 }
 
 func isSetByFlag(s *settings.Settings, name string) bool {

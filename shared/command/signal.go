@@ -50,6 +50,12 @@ func (t target) running() (*os.Process, error) {
 	return process, err
 }
 
+// mayRun reports whether the lock is held, or cannot be examined.
+func (t target) mayRun() bool {
+	_, err := t.running()
+	return !errors.Is(err, lifecycle.ErrNotRunning)
+}
+
 // Quit shuts down the program that runs with a prefix, and returns when it has exited. It fails if
 // requests were cut off or the process had to be killed. flags are those of QuitFlags.
 func Quit(ctx context.Context, flags *flag.FlagSet, prefix, program string, out io.Writer) error {

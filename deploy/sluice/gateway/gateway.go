@@ -45,7 +45,7 @@ func singleProcessProgram(registry *plugins.Registry) *command.Program {
 	p := controlcli.NewProgram(controlcli.Options{Name: program, Registry: registry, SingleProcess: true, Stdout: os.Stdout, Stderr: os.Stderr})
 	p.Examples = []string{
 		"start --prefix ./state",
-		"start --prefix ./state --database off --declarative_config kong.yml --watch",
+		"start --prefix ./state --declarative_config kong.yml --watch",
 		"start --prefix ./node --role data_plane --join TOKEN@controlplane:8005",
 		"migrate --prefix ./state --from http://kong:8001 --dry-run",
 	}
@@ -79,6 +79,6 @@ func health(ctx context.Context, c *command.Invocation, control, data *settings.
 	return c.CheckHealth(ctx, control, data)
 }
 
-func drain(ctx context.Context, c *command.Invocation, _, data *settings.Settings) error {
-	return command.Drain(ctx, c.Args, data.Listeners("status_listen"), c.Stdout)
+func drain(ctx context.Context, c *command.Invocation, control, data *settings.Settings) error {
+	return c.DrainNode(ctx, control, data)
 }
