@@ -63,6 +63,7 @@ func Commands() string { return NewProgram(Options{}).Summaries() }
 // adapt makes a command use the configured DNS resolver, and gives its errors their exit codes.
 func adapt(c command.Command) command.Command {
 	c = withFlagHint(c, "this command does not work remotely: run it on the gateway's host", "admin-url")
+	name := c.Name
 	run := c.Run
 	c.Run = func(ctx context.Context, c *command.Invocation) error {
 		if c.Settings != nil {
@@ -73,7 +74,7 @@ func adapt(c command.Command) command.Command {
 			defer dns.Close()
 		}
 
-		err := run(ctx, c)
+		err := withOutcomeCheck(name, run(ctx, c))
 		if _, ok := errors.AsType[ops.ArgumentError](err); ok {
 			return command.WithExitCode(err, command.ExitUsage)
 		}

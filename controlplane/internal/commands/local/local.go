@@ -16,6 +16,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -99,6 +100,8 @@ type Client struct {
 	http   *http.Client
 	base   string
 	header http.Header
+	// hasResponded is set by the first response, which shows that the URL is right. Copies of the client share it.
+	hasResponded *atomic.Bool
 }
 
 // NewClient returns a client that sends header with each request to the Admin API at the URL base.
@@ -106,7 +109,7 @@ func NewClient(transport *http.Transport, base string, header http.Header) *Clie
 	client := dial.NewClient(transport, 0)
 	// A redirect would take the token to another host, or turn a write into a GET.
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &Client{http: client, base: base, header: header}
+	return &Client{http: client, base: base, header: header, hasResponded: new(atomic.Bool)}
 }
 
 // InWorkspace prefixes a path with c.Workspace, if it is set.
@@ -210,6 +213,9 @@ func (c *Client) Send(ctx context.Context, method, path string, header http.Head
 	defer func() { _ = response.Body.Close() }()
 
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxResponseSize))
+	if err != nil && isWrite(method, path) {
+		return nil, mayBeApplied(err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("contact the running control plane: %w", err)
 	}
@@ -238,7 +244,8 @@ func (c *Client) Download(ctx context.Context, path, mediaType string) (*http.Re
 }
 
 func (c *Client) do(ctx context.Context, method, path string, header http.Header, body io.Reader) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, method, c.base+path, body)
+	traced, sent := traceSending(ctx)
+	request, err := http.NewRequestWithContext(traced, method, c.base+path, body)
 	if err != nil {
 		return nil, fmt.Errorf("contact the running control plane: %w", err)
 	}
@@ -251,8 +258,14 @@ func (c *Client) do(ctx context.Context, method, path string, header http.Header
 
 	response, err := c.http.Do(request)
 	if err != nil {
-		return nil, c.explainTransportError(err)
+		err = c.explainTransportError(err)
+		if sent.Load() && isWrite(method, path) {
+			return nil, mayBeApplied(err)
+		}
+		return nil, err
 	}
+	c.hasResponded.Store(true)
+
 	if c.UserURL != nil && isWebPage(response) {
 		_ = response.Body.Close()
 		return nil, c.wrongURL("serves web pages, as the web UI does; " + useAdminPort)
@@ -264,7 +277,11 @@ func (c *Client) do(ctx context.Context, method, path string, header http.Header
 		if mistake := c.mistakeInResponse(ctx, response, text); mistake != "" {
 			return nil, c.wrongURL(mistake)
 		}
-		return nil, &ResponseError{Status: response.StatusCode, Body: text, sentToken: len(c.header) > 0}
+		refusal := &ResponseError{Status: response.StatusCode, Body: text, sentToken: len(c.header) > 0}
+		if isWrite(method, path) && isProxyFailure(response) {
+			return nil, mayBeApplied(refusal)
+		}
+		return nil, refusal
 	}
 	return response, nil
 }

@@ -29,7 +29,7 @@ func (c *Client) wrongURL(mistake string) error {
 
 // explainTransportError puts the likely mistake first. It keeps err, because the cause may be an outage.
 func (c *Client) explainTransportError(err error) error {
-	if c.UserURL != nil {
+	if c.UserURL != nil && !c.hasResponded.Load() {
 		if mistake := c.mistakeInTransport(err); mistake != "" {
 			return fmt.Errorf("%w\n  %w", c.wrongURL(mistake), err)
 		}

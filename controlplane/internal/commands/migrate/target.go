@@ -15,7 +15,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/verdict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
-	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -150,7 +149,6 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	}
 	out.Warnings = append(out.Warnings, adapted.warnings...)
 	out.Warnings = append(out.Warnings, stale.warnings()...)
-	out.Warnings = append(out.Warnings, state.StartupFileOf(t.Settings).WriteWarnings()...)
 	if t.Settings.String("admin_gui_auth") != "" {
 		out.Warnings = append(out.Warnings, adminsWarning)
 	}
@@ -226,9 +224,13 @@ func (d destination) apply(ctx context.Context, r request, in *declarative.Input
 		})
 		return out, err
 	}
+	path := Path
+	if r.DryRun {
+		path += "?dry_run=1" // tells the client that nothing is written
+	}
 	head, err := json.Marshal(r)
 	if err == nil {
-		err = d.client.Call(ctx, http.MethodPost, Path, io.MultiReader(bytes.NewReader(head), document), &out)
+		err = d.client.Call(ctx, http.MethodPost, path, io.MultiReader(bytes.NewReader(head), document), &out)
 	}
 	return out, err
 }
