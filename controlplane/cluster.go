@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/health"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lease"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
@@ -106,7 +107,8 @@ func (c *ControlPlane) runCluster(ctx context.Context) error {
 		work.Go(func() { c.members.Follow(ctx, c.members.disconnect) })
 	}
 	folder := lease.Folder{Ledger: c.coordination.leases, Connected: c.nodes.ConnectedProcesses, Logger: c.log.Named("lease")}
-	jobs := append(c.coordination.jobs, c.catalog.Run, c.nodeRequests.Run, c.rollouts.Run, c.pruneUsage, folder.Run)
+	marks := health.MarkSweeper{Store: c.store, Fleet: c.fleet(), End: c.catalog.EndMark, Logger: c.log}
+	jobs := append(c.coordination.jobs, c.catalog.Run, c.nodeRequests.Run, c.rollouts.Run, c.pruneUsage, folder.Run, marks.Run)
 	if c.elector != nil {
 		return c.leadOneTerm(ctx, jobs)
 	}

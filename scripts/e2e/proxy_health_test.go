@@ -129,3 +129,30 @@ func TestStatusShowsDNSCache(t *testing.T) {
 		t.Errorf("servers: %s", r.body)
 	}
 }
+
+func TestMarkThatAHealthCheckHasUndoneDoesNotReturn(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	up := newEcho(t, "up")
+	probes := func(interval float64) object {
+		return object{"healthchecks": object{"active": object{"healthy": object{"successes": 1}, "unhealthy": object{"interval": interval}}}}
+	}
+	c.must("PUT", "/upstreams/marked", probes(0.1), 200)
+	c.must("POST", "/upstreams/marked/targets", form("target", up.address()), 201)
+	c.must("POST", "/services", form("name", "one", "host", "marked"), 201)
+	c.must("POST", "/services/one/routes", form("paths[]", "/one"), 201)
+
+	marked := c.must("PUT", "/upstreams/marked/targets/"+up.address()+"/unhealthy", nil, 204, waitForAll)
+	c.awaitTargetHealth("marked", "HEALTHY", "HEALTHY checks")
+	awaitEqual(t, "a revision after the mark", true, func() any {
+		return fmt.Sprint(c.get("/history").list("data")[0]["revision"]) != marked.header.Get("X-Sluice-Revision")
+	})
+
+	// Without probes, a mark that returned would stay.
+	c.must("PATCH", "/upstreams/marked", probes(0), 200, waitForAll)
+	c.nodes[0].stop()
+	c.nodes[0].start()
+	c.nodes[0].awaitReady()
+	c.nodes[0].get("/one")
+	c.addNode().get("/one")
+}
