@@ -28,7 +28,7 @@ func (c *ControlPlane) awaitDatabase(ctx context.Context, limit time.Duration) e
 		log.Warn("store_url: " + option)
 	}
 	if err := connector.Await(ctx, limit, log); err != nil {
-		return fmt.Errorf("%s: open store %s: %w", state.DatabaseSetting(c.s), connector, err)
+		return fmt.Errorf("%s: open store %s: %w%s", state.DatabaseSetting(c.s), connector, err, c.s.DatabaseAdvice())
 	}
 	return nil
 }

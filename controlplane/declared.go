@@ -13,7 +13,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
-	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -113,8 +112,5 @@ func (o Options) importOffline(ctx context.Context, in *declarative.Input) (v ve
 		c.failed = len(v.Errors) > 0
 		return err
 	})
-	if len(v.Errors) == 0 {
-		v.Warnings = append(v.Warnings, state.StartupFileOf(o.Settings).WriteWarnings()...)
-	}
 	return v, err
 }

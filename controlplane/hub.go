@@ -109,7 +109,7 @@ func (c *ControlPlane) newSnapshotSource() (*snapshot.Source, error) {
 		Kinds:     kinds,
 		Overlay:   c.guard.Overlay,
 		WasStaged: rollout.WasStaged,
-		Declared:  c.s.String("database") == "off" || state.StartupFileOf(c.s).Role == state.FileOverwrites,
+		Declared:  c.s.String("database") == "off",
 	})
 }
 

@@ -30,7 +30,7 @@ func (c *ControlPlane) prepareWatch() error {
 	}
 	file := state.StartupFileOf(c.s)
 	if file.Path == "" {
-		return errors.New(watchSetting + ": --watch requires a file or folder in declarative_config, and database = off")
+		return errors.New(watchSetting + ": --watch requires a file or folder in declarative_config")
 	}
 	if file.Role != state.FileIsSource {
 		return errors.New(watchSetting + `: --watch requires database = off; with a database, use "apply --watch"`)

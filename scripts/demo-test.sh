@@ -63,7 +63,10 @@ kong_file() {
   local folder status=0
   folder=$(mktemp -d)
   cp deploy/compose/kong/*.yml "$folder/"
-  "$0" --kong "$folder" || status=$?
+  local postgres=sluice-test/postgres:$DEMO_TAG # no images are pulled
+  scripts/postgres-image.sh "$postgres"
+  POSTGRES_IMAGE=$postgres "$0" --kong "$folder" || status=$?
+  docker rmi "$postgres" >/dev/null
   rm -rf "$folder"
   nothing_left sluice-kong-test
   return "$status"
@@ -75,9 +78,8 @@ kong() {
   cd "$1"
   export COMPOSE_PROJECT_NAME=sluice-kong-test KONG_ADMIN_PORT KONG_GUI_PORT KONG_PROXY_PORT KONG_PROXY_TLS_PORT
   KONG_ADMIN_PORT=$(free_port) KONG_GUI_PORT=$(free_port) KONG_PROXY_PORT=$(free_port) KONG_PROXY_TLS_PORT=$(free_port)
-  # No images are pulled, so another image stands in for the database, which is never queried.
-  export POSTGRES_IMAGE=sluice/demo:$DEMO_TAG
   head -c 12 /dev/urandom | base64 >POSTGRES_PASSWORD
+  chmod 644 POSTGRES_PASSWORD
   mkdir cluster
   docker run --rm --user "$(id -u)" --volume "$PWD/cluster:/cluster" "sluice/controlplane:$DEMO_TAG" \
     kong hybrid gen_cert /cluster/cluster.crt /cluster/cluster.key
@@ -97,12 +99,13 @@ kong() {
     until_true 60 healthy "$service"
   done
   "${files[@]}" exec -T kong-dp kong health
-  "${files[@]}" logs --no-color kong-migrations | grep 'nothing to do'
+  bootstrapped() { "${files[@]}" logs --no-color kong-migrations | grep -E 'nothing to do|created the store'; }
+  until_true 60 bootstrapped
   curl -fsS -o /dev/null -X POST "$admin/services" --data name=admin --data url=http://kong-cp:8001
   curl -fsS -o /dev/null -X POST -H 'X-Sluice-Wait: all' "$admin/services/admin/routes" --data 'paths[]=/admin' --data name=admin
   curl -fsS "$proxy/admin/services/admin" | grep -q '"host":"kong-cp"'
   curl -fsSk "https://127.0.0.1:$KONG_PROXY_TLS_PORT/admin/" | grep -q '"role":"control_plane"'
-  # Data that Kong kept in its database persists in the control plane's volume, although KONG_PREFIX is a tmpfs.
+  # The configuration persists in Kong's database.
   "${files[@]}" restart kong-cp kong-dp >/dev/null 2>&1
   until_true 60 curl -fsS -o /dev/null "$proxy/admin/routes/admin"
   echo 'a route serves, and does so after a restart of both planes'

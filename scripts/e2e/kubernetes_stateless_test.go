@@ -422,7 +422,8 @@ func TestStatelessSettings(t *testing.T) {
 	durable := newCluster(t, 0)
 	durable.control.stop()
 	durable.control.args = append(durable.control.args,
-		"--kubernetes_lease=default/sluice", "--kubernetes_bind_hosts=on", "--enforce_rbac=on", `--declarative_config_string={_format_version: "3.0"}`)
+		"--database=postgres", "--kubernetes_lease=default/sluice", "--kubernetes_bind_hosts=on", "--enforce_rbac=on",
+		`--declarative_config_string={_format_version: "3.0"}`)
 	out := durable.control.expectFailure()
 	for _, want := range []string{
 		"kubernetes_controller", "database = off", "that declarative_config", "kubernetes_bind_hosts", "cluster_mtls", "password", "a prefix without the store",

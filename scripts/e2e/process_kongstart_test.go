@@ -24,8 +24,8 @@ func newKong(t *testing.T, env ...string) *gateway {
 
 func TestKongStartDetaches(t *testing.T) {
 	t.Parallel()
-	g := newKong(t, "KONG_PG_HOST=db")
-	if out := g.script("kong migrations bootstrap; kong start --vv; kong health"); !strings.Contains(out, "KONG_PG_HOST") {
+	g := newKong(t, "KONG_DB_CACHE_TTL=0")
+	if out := g.script("kong migrations bootstrap; kong start --vv; kong health"); !strings.Contains(out, "KONG_DB_CACHE_TTL") {
 		t.Errorf("the start did not name the ignored setting:\n%s", out)
 	}
 	g.admin.must("POST", "/consumers", object{"username": "alice"}, 201)

@@ -20,6 +20,7 @@ func TestKongEnvironment(t *testing.T) {
 
 	control := &program{t: t, name: "sluice-controlplane", env: []string{
 		"KONG_ROLE=control_plane", "KONG_DATABASE=postgres", "KONG_PG_HOST=db", "KONG_PG_PASSWORD=kong", "KONG_PREFIX=" + dir + "/cp",
+		"SLUICE_USE_KONG_DATABASE=off",
 		"KONG_ADMIN_LISTEN=" + admin, "KONG_CLUSTER_LISTEN=" + stream, "KONG_STATUS_LISTEN=off", "KONG_ADMIN_GUI_LISTEN=off",
 		"KONG_CLUSTER_CERT=" + cert, "KONG_CLUSTER_CERT_KEY=" + key, "KONG_ADMIN_ACCESS_LOG=/dev/stdout", "KONG_LOG_LEVEL=info",
 	}}
@@ -102,7 +103,7 @@ func TestSettingsFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "kong.conf")
 	admin, ignored := process.FreeAddress(), process.FreeAddress()
 	text := "# Kong's own file\nadmin_listen = " + ignored + "\nprefix = " + t.TempDir() +
-		" # here\npg_host = db\nstatus_listen = off\ncluster_listen = " + process.FreeAddress() + "\n"
+		" # here\ndb_cache_ttl = 0\nstatus_listen = off\ncluster_listen = " + process.FreeAddress() + "\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/scripts/e2e/process"
 )
 
 const startupDocument = `{_format_version: "3.0", consumers: [{username: declared}]}`
@@ -23,7 +25,9 @@ func withEitherStartupSetting(t *testing.T, run func(t *testing.T, setting, vari
 func TestKongComposeSettingsKeepTheStore(t *testing.T) {
 	t.Parallel()
 	withEitherStartupSetting(t, func(t *testing.T, setting, variable string) {
-		g := newGateway(t, variable, "SLUICE_PREFIX="+t.TempDir(),
+		prefix := "SLUICE_PREFIX=" + t.TempDir()
+		newGateway(t, prefix).startAndWait().stop() // a store in the prefix stays in use
+		g := newGateway(t, variable, prefix,
 			"KONG_DATABASE=postgres", "KONG_PG_DATABASE=kong", "KONG_PG_HOST=db", "KONG_PG_USER=kong",
 			"KONG_PG_PASSWORD_FILE="+saveText(t, filepath.Join(t.TempDir(), "password"), "kong"),
 			"KONG_ADMIN_ACCESS_LOG=/dev/stdout", "KONG_ADMIN_ERROR_LOG=/dev/stderr",
@@ -53,37 +57,50 @@ func TestKongComposeSettingsKeepTheStore(t *testing.T) {
 	})
 }
 
-func TestStartupFileWarnsThatItUndoesWrites(t *testing.T) {
+func TestStartupFileRefusesWritesAndLeavesTheStore(t *testing.T) {
 	t.Parallel()
 	withEitherStartupSetting(t, func(t *testing.T, setting, variable string) {
-		warning := "the next start loads " + setting + " again"
-		other := saveText(t, filepath.Join(t.TempDir(), "other.yaml"), `{_format_version: "3.0", services: [{name: s, host: s.test}]}`)
-		g := newGateway(t, variable)
-		g.expect("config db_import "+other, 0, warning)
-		g.startAndWait()
-		if listed := g.admin.get("/clustering/problems").list("data"); len(listed) > 0 {
-			t.Errorf("problems before a write = %v, want none", listed)
+		g := newGateway(t, "KONG_CLUSTER_LISTEN="+process.FreeAddress()).startAndWait()
+		g.admin.must("POST", "/consumers", form("username", "written"), 201)
+		g.admin.must("POST", "/services", form("name", "s", "url", newEcho(t, "up").URL), 201)
+		g.admin.must("POST", "/services/s/routes", form("paths[]", "/kept"), 201)
+		node := newGateway(t, "KONG_ROLE=data_plane", "SLUICE_JOIN="+filepath.Join(g.prefix, "join.token")).startAndWait()
+		node.await("/kept", 200)
+		g.stop()
+		readStore := func() string { return readMatchingFiles(t, g.prefix, "sluice.db")[0] }
+		before := readStore()
+
+		g.env = append(g.env, variable)
+		for range 2 {
+			g.startAndWait()
+			g.admin.get("/consumers/declared")
+			g.admin.must("GET", "/consumers/written", nil, 404)
+			g.admin.must("POST", "/consumers", form("username", "lost"), 405)
+			node.await("/kept", 404)
+			g.expect("check", 0)
+			g.stop()
 		}
-		g.expect("diff --admin-url "+g.admin.base+" "+other, 0, warning)
-		g.expect("config db_import "+other, 0, warning)
-		g.expect("migrate --from "+other, 0, warning)
-		written := g.admin.must("POST", "/consumers", form("username", "written"), 201)
-		expectAllWords(t, written.header.Get("X-Sluice-Warning"), warning)
-		expectAllWords(t, g.admin.must("DELETE", "/consumers/declared", nil, 204).header.Get("X-Sluice-Warning"), warning)
-		awaitEqual(t, "the problem's presence", true, func() any {
-			listed := string(g.admin.get("/clustering/problems").body)
-			return strings.Contains(listed, "start_undoes_writes") && strings.Contains(listed, setting)
-		})
+		g.expect("config show database", 0, "database = off", setting)
+		if readStore() != before {
+			t.Error("the store has changed")
+		}
 
-		g.expect("reload", 0, "skipped "+setting+":", "only a start loads it")
-		g.expect("check", 0, "deletes stored entities", written.text("id"))
-		g.admin.get("/consumers/written")
-		g.stop()
-
+		g.env = append(g.env, "KONG_DATABASE=postgres")
 		g.startAndWait()
-		g.admin.get("/consumers/declared")
-		g.admin.must("GET", "/consumers/written", nil, 404)
-		g.stop()
-		expectAllWords(t, g.proc.Output(), "deletes stored entities", "kind=consumers count=1", written.text("id"))
+		g.admin.get("/consumers/written")
+		g.admin.must("GET", "/consumers/declared", nil, 404)
+		g.await("/kept", 200)
+		node.await("/kept", 200)
+		g.admin.must("POST", "/consumers", form("username", "later"), 201, waitForAll)
 	})
+}
+
+func TestStartupFileSeedsAPrefixWithoutAStore(t *testing.T) {
+	t.Parallel()
+	g := newGateway(t, "KONG_DECLARATIVE_CONFIG_STRING="+startupDocument).startAndWait()
+	g.stop()
+	g.env = append(g.env, "KONG_DATABASE=postgres")
+	g.startAndWait()
+	g.admin.get("/consumers/declared")
+	g.admin.must("POST", "/consumers", form("username", "written"), 201, waitForAll)
 }

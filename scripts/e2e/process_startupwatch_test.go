@@ -108,9 +108,8 @@ func TestWatchIsRefusedWhereItCannotApply(t *testing.T) {
 		"--database off": "--watch requires a file",
 		"--database off --declarative_config_string {}":    "--watch requires a file",
 		"--database off --declarative_config /dev/null":    "--watch cannot read /dev/null again",
-		"--declarative_config " + file:                     "--watch requires database = off",
 		"--database postgres --declarative_config " + file: "--watch requires database = off",
-		"--role data_plane":                                "declarative_config_watch",
+		"--role data_plane": "declarative_config_watch",
 	} {
 		for _, command := range []string{"check", "start"} {
 			out, code := g.cli().run(strings.Fields(command + " --watch " + flags)...)

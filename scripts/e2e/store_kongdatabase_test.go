@@ -400,10 +400,52 @@ func TestKongDatabaseOnAnOldServerIsCopiedByHand(t *testing.T) {
 	}
 }
 
+func TestEmptyPrefixUsesTheDatabaseThatKongSettingsName(t *testing.T) {
+	t.Parallel()
+	db := newKongDatabase(t, postgrestest.New(t))
+	dumpKong := func() string {
+		return db.run(`SELECT string_agg(query_to_xml(format('SELECT * FROM public.%I t ORDER BY t::text', tablename), true, false, '')::text, ''
+			ORDER BY tablename) FROM pg_tables WHERE schemaname = 'public'`)
+	}
+	before := dumpKong()
+	swapped := func(env ...string) *gateway {
+		return db.gateway(append(env, "SLUICE_USE_KONG_DATABASE=", "KONG_DATABASE=postgres", "KONG_PG_HOST=127.0.0.1")...)
+	}
+
+	unreachable := swapped("KONG_PG_PORT="+strings.Split(process.FreeAddress(), ":")[1], "SLUICE_STORE_STARTUP_WAIT=1")
+	for _, command := range []string{"check", "start"} {
+		unreachable.expect(command, 1, "KONG_PG_HOST", "remove the pg_* settings")
+	}
+
+	g := swapped().startAndWait()
+	g.awaitKey("alice-key", 200)
+	g.admin.must("POST", "/consumers/alice/key-auth", object{"key": "new-key"}, 201)
+	g.admin.must("DELETE", "/consumers/alice/key-auth/alice-key", nil, 204)
+	g.expect("reload", 0)
+	g.stop()
+
+	for _, next := range []*gateway{g, swapped()} {
+		next.startAndWait()
+		next.awaitKey("new-key", 200)
+		next.awaitKey("alice-key", 401)
+		next.stop()
+	}
+	for _, prefix := range []string{g.prefix, unreachable.prefix} {
+		if files, _ := filepath.Glob(prefix + "/sluice.db*"); len(files) > 0 {
+			t.Errorf("the prefix has %v, want no store", files)
+		}
+	}
+	if !strings.Contains(before, "alice-key") || dumpKong() != before {
+		t.Error("Kong's tables have changed, or were not read")
+	}
+}
+
 func TestUnusedDatabaseIsAProblem(t *testing.T) {
 	t.Parallel()
 	for variable, remedy := range map[string]string{"KONG_PG_HOST=db": "use_kong_database", "KONG_STORE_URL=postgres://db/kong": "SLUICE_STORE_URL"} {
-		g := newGateway(t, variable)
+		g := newGateway(t).startAndWait()
+		g.stop()
+		g.env = append(g.env, variable)
 		g.expect("config db_import "+saveText(t, filepath.Join(t.TempDir(), "kong.yml"), "_format_version: '3.0'"), 0, "not in PostgreSQL", remedy)
 		g.startAndWait()
 		g.awaitOutput(remedy)

@@ -17,7 +17,7 @@ var commonSettings = []struct {
 	{"--admin_listen ADDRESS", "Admin API (default: 127.0.0.1:8001)", settings.ControlPlane},
 	{"--admin_gui_listen ADDRESS", "web UI (default: 127.0.0.1:8002)", settings.ControlPlane},
 	{"--database off", "DB-less mode, with a read-only Admin API", settings.ControlPlane},
-	{"--declarative_config FILE", "replace the configuration with FILE at each start", settings.ControlPlane},
+	{"--declarative_config FILE", "run from FILE, without a database", settings.ControlPlane},
 	{"--store_url URL", "keep the store in PostgreSQL, not in the prefix", settings.ControlPlane},
 	{"--role ROLE", "run one plane: control_plane or data_plane", settings.BothPlanes},
 	{"--join TOKEN@HOST:PORT", "connect a data plane to its control plane", settings.DataPlane},

@@ -13,7 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
-const startFilesHint = "start takes settings as -c FILE, and a declarative file as --database off --declarative_config FILE"
+const startFilesHint = "start takes settings as -c FILE, and a declarative file as --declarative_config FILE"
 
 // unknownCommand returns the error for words that begin with no command.
 func (p *Program) unknownCommand(words []string) error {

@@ -130,7 +130,7 @@ func TestDifferences(t *testing.T) {
 		{sources{file: "real_ip_recursive = on"}, sources{file: "# empty"}, "real_ip_recursive"},
 		{sources{file: "real_ip_recursive = on"}, sources{environ: "KONG_REAL_IP_RECURSIVE="}, "real_ip_recursive"},
 		{sources{file: "log_level = info", flags: "--log_level=debug"}, sources{flags: "--log_level=info"}, "log_level"},
-		{sources{file: "pg_user = a"}, sources{file: "# empty", environ: "KONG_PG_HOST=unused"}, ""},
+		{sources{file: "pg_user = a", flags: "--use_kong_database=off"}, sources{file: "# empty", environ: "KONG_PG_HOST=unused"}, ""},
 		{sources{}, sources{environ: "KONG_PASSWORD=mine"}, ""},
 		{sources{file: "password = first", flags: "--enforce_rbac=on"}, sources{environ: "KONG_PASSWORD="}, ""},
 		{sources{environ: "KONG_PASSWORD=first"}, sources{environ: "KONG_PASSWORD=mine KONG_LOG_LEVEL=debug"}, "log_level"},

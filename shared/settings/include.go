@@ -50,6 +50,7 @@ func (l *loader) includeFiles(d *directive) {
 			continue
 		}
 
+		l.includedFiles = append(l.includedFiles, path)
 		list, err := readInclude(path)
 		if err != nil {
 			l.reportInvalidDirective(d, err)

@@ -20,6 +20,14 @@ func (s *Settings) UsesKongDatabase() bool { return s.values["store_url"].source
 // that database. It returns "" if there are none.
 func (s *Settings) UnusedDatabase() string { return s.unusedDatabase }
 
+// DatabaseAdvice returns a line for the end of an error about a database that only the pg_* settings have selected, or "".
+func (s *Settings) DatabaseAdvice() string {
+	if s.databaseNamedBy == "" {
+		return ""
+	}
+	return "\n  " + s.databaseNamedBy + " selected this database; to keep the store in a file instead, remove the pg_* settings"
+}
+
 // isKongDatabaseKey reports whether name is a setting that only use_kong_database reads.
 func isKongDatabaseKey(name string) bool {
 	return strings.HasPrefix(name, "pg_") && lookupKey(ControlPlane, name) != nil
@@ -28,19 +36,53 @@ func isKongDatabaseKey(name string) bool {
 // isLinkAddress reports whether text is what Kubernetes puts into KONG_PG_PORT for a service named kong-pg.
 func isLinkAddress(text string) bool { return strings.HasPrefix(text, "tcp://") }
 
-// selectDatabase derives store_url from the pg_* settings, or reports that they are ignored.
+// selectDatabase derives store_url from the pg_* settings, or reports that they are ignored. Unless use_kong_database
+// says otherwise, they apply to a prefix that has no store.
 func (l *loader) selectDatabase() {
 	hasStore := l.plane == ControlPlane || l.single
+	if hasStore {
+		l.implyNoDatabase()
+	}
+
 	hasChoice := hasStore && l.resolvedText("database") != "off" && l.resolvedText("store_url") == ""
+	_, isDecided := l.values[useKongDatabase]
+	isOpen := hasChoice && !isDecided
+	if isOpen && !hasStoreFile(l.resolvedText("prefix")) {
+		if names := l.spellingsOf(isKongDatabaseKey); len(names) > 0 {
+			l.databaseNamedBy = strings.Join(names, ", ")
+			l.values[useKongDatabase] = value{text: "on", source: names[0]}
+		}
+	}
+
 	if hasChoice && l.isOn(useKongDatabase) {
 		l.adoptKongDatabase()
 		return
 	}
-	_, isDecided := l.values[useKongDatabase]
-	if hasChoice && !isDecided && l.plane == ControlPlane {
+	if isOpen && l.plane == ControlPlane {
 		l.warnOfUnusedDatabase()
 	}
 	l.forgiveKongDatabase()
+}
+
+// spellingsOf returns the sorted variables, lines and flags that give a value to the matching keys. It sees only keys that
+// may be ignored, such as pg_host.
+func (l *loader) spellingsOf(matches func(key string) bool) (names []string) {
+	for _, group := range l.groups {
+		for key, shown := range group.names {
+			_, isSet := l.values[key]
+			isEmptyLine := key == shown && !isSet
+			if matches(key) && !isEmptyLine && !slices.Contains(l.environ, shown+"=") {
+				names = append(names, shown)
+			}
+		}
+	}
+	for key, v := range l.values {
+		if matches(key) && strings.HasPrefix(v.source, "flag ") {
+			names = append(names, "--"+key)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // forgiveKongDatabase discards the invalid pg_* settings, because an installation that does not use them must start
@@ -117,34 +159,21 @@ func (l *loader) kongSSLMode() string {
 
 // warnOfUnusedDatabase reports the settings that were meant to move the store out of its local file.
 func (l *loader) warnOfUnusedDatabase() {
-	var names []string
-	remedy := "to store it there, set use_kong_database = on (SLUICE_USE_KONG_DATABASE=on)"
-	for _, group := range l.groups {
-		for key, shown := range group.names {
-			switch {
-			case isKongDatabaseKey(key), key == useKongDatabase:
-			case key == "store_url", key == "store_url_file":
-				remedy = "to store it there, set SLUICE_STORE_URL"
-			default:
-				continue
-			}
-			if !slices.Contains(l.environ, shown+"=") {
-				l.named[key] = true
-				names = append(names, shown)
-			}
-		}
-	}
-
-	for name, v := range l.values {
-		if isKongDatabaseKey(name) && strings.HasPrefix(v.source, "flag ") {
-			names = append(names, "--"+name)
-		}
-	}
+	isURL := func(key string) bool { return key == "store_url" || key == "store_url_file" }
+	names := l.spellingsOf(func(key string) bool { return isKongDatabaseKey(key) || key == useKongDatabase || isURL(key) })
 	if len(names) == 0 {
 		return
 	}
+	for _, group := range l.groups {
+		for key, shown := range group.names {
+			l.named[key] = l.named[key] || slices.Contains(names, shown)
+		}
+	}
 
-	slices.Sort(names)
+	remedy := "to store it there, set use_kong_database = on (SLUICE_USE_KONG_DATABASE=on)"
+	if len(l.spellingsOf(isURL)) > 0 {
+		remedy = "to store it there, set SLUICE_STORE_URL"
+	}
 	l.unusedDatabase = fmt.Sprintf("ignored %s: the configuration is stored in a file in %s, not in PostgreSQL; %s",
 		strings.Join(names, ", "), l.resolvedText("prefix"), remedy)
 	l.warnings = append(l.warnings, l.unusedDatabase)

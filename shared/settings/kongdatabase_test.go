@@ -1,6 +1,7 @@
 package settings_test
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -9,6 +10,9 @@ import (
 
 func TestDatabaseSelection(t *testing.T) {
 	const on = "SLUICE_USE_KONG_DATABASE=on "
+	const db = "postgres://kong@db:5432/kong?connect_timeout=5&sslmode=disable"
+	empty := t.TempDir()
+	stored := "SLUICE_PREFIX=" + filepath.Dir(createFile(t, t.TempDir(), settings.StoreFile)) + " "
 	for _, c := range []struct{ environ, url, unused string }{
 		{"", "", ""},
 		{on, "postgres://kong@127.0.0.1:5432/kong?connect_timeout=5&sslmode=disable", ""},
@@ -22,12 +26,17 @@ func TestDatabaseSelection(t *testing.T) {
 		{"KONG_PG_HOST=db KONG_DATABASE=off", "", ""},
 		{"KONG_PG_HOST=db SLUICE_USE_KONG_DATABASE=off", "", ""},
 		{"KONG_PG_HOST= KONG_PG_PORT=tcp://10.0.0.1:5432", "", ""},
-		{"KONG_PG_HOST=db", "", "ignored KONG_PG_HOST: the configuration is stored in a file"},
-		{"KONG_PG_PORT=x KONG_PG_PASSWORD_FILE=/absent KONG_PG_USER={vault://aws/user}", "", "KONG_PG_PASSWORD_FILE, KONG_PG_PORT, KONG_PG_USER"},
+		{"KONG_DATABASE=postgres", "", ""},
+		{"KONG_PG_HOST=db", db, ""},
+		{"KONG_DATABASE=postgres KONG_PG_HOST=db KONG_DECLARATIVE_CONFIG=kong.yml", db, ""},
+		{"KONG_PG_HOST=db KONG_DECLARATIVE_CONFIG=kong.yml", "", ""},
+		{"KONG_PG_PASSWORD=p", "postgres://kong:p@127.0.0.1:5432/kong?connect_timeout=5&sslmode=disable", ""},
+		{stored + "KONG_PG_HOST=db", "", "ignored KONG_PG_HOST: the configuration is stored in a file"},
+		{stored + "KONG_PG_PORT=x KONG_PG_PASSWORD_FILE=/absent KONG_PG_USER={vault://aws/user}", "", "KONG_PG_PASSWORD_FILE, KONG_PG_PORT, KONG_PG_USER"},
 		{"KONG_USE_KONG_DATABASE=on", "", "SLUICE_USE_KONG_DATABASE=on"},
 		{"KONG_STORE_URL=postgres://secret", "", "set SLUICE_STORE_URL"},
 	} {
-		environ := strings.Fields(c.environ)
+		environ := append(strings.Fields(c.environ), "KONG_PREFIX="+empty)
 		single, _, err := settings.LoadSingle(settings.Options{Environ: environ, Files: []string{}})
 		if err != nil {
 			t.Fatalf("%s: %v", c.environ, err)
@@ -56,6 +65,31 @@ func TestKongDatabaseSettingsAreValidatedWhenUsed(t *testing.T) {
 		_, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Environ: []string{"SLUICE_USE_KONG_DATABASE=on", variable}, Files: []string{}})
 		if err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("Load with %s = %v, want an error that names %s", variable, err, name)
+		}
+	}
+}
+
+func TestKongFileSelectsItsDatabase(t *testing.T) {
+	for text, want := range map[string]bool{"pg_host = db": true, "pg_password = kong": true, "pg_host =": false, "#pg_host = db": false} {
+		s := mustLoad(t, settings.ControlPlane, nil, "--prefix", t.TempDir(), "-c", writeSettingsFile(t, text))
+		if got := s.UsesKongDatabase(); got != want {
+			t.Errorf("%q: UsesKongDatabase() = %t, want %t", text, got, want)
+		}
+	}
+}
+
+func TestStartupFileImpliesNoDatabase(t *testing.T) {
+	for environ, want := range map[string]string{
+		"":                                  "postgres",
+		"KONG_DECLARATIVE_CONFIG=":          "postgres",
+		"KONG_DECLARATIVE_CONFIG=kong.yml":  "off",
+		"KONG_DECLARATIVE_CONFIG_STRING={}": "off",
+		"KONG_DECLARATIVE_CONFIG=kong.yml KONG_DATABASE=postgres":      "postgres",
+		"KONG_DECLARATIVE_CONFIG=kong.yml SLUICE_USE_KONG_DATABASE=on": "postgres",
+	} {
+		s := mustLoad(t, settings.ControlPlane, strings.Fields(environ))
+		if got := s.String("database"); got != want || s.ImpliesNoDatabase() != (want == "off") {
+			t.Errorf("%s: database = %s, implied = %t, want %s", environ, got, s.ImpliesNoDatabase(), want)
 		}
 	}
 }

@@ -92,8 +92,12 @@ type Settings struct {
 	pinned []string
 	// foreground is set by nginx_daemon = off.
 	foreground bool
+	// includedFiles lists the files that nginx directives include.
+	includedFiles []string
 	// unusedDatabase is the result of UnusedDatabase.
 	unusedDatabase string
+	// databaseNamedBy lists the pg_* settings that have turned use_kong_database on, as they were spelled.
+	databaseNamedBy string
 }
 
 // Load reads, merges and validates the settings. It returns ErrHelp, ErrVersion, an *Error with every
@@ -557,7 +561,7 @@ func (l *loader) warnAboutKongFallback() {
 	if l.plane != DataPlane || l.single {
 		return
 	}
-	for _, name := range []string{"declarative_config", "declarative_config_string"} {
+	for _, name := range startupFileKeys {
 		if _, isSet := l.values[name]; isSet {
 			l.named[sluiceEnvPrefix+strings.ToUpper(name)] = true
 			l.warnings = append(l.warnings,

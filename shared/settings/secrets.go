@@ -14,8 +14,8 @@ var (
 	kongSecrets = []string{"pg_ro_password", "license_data", "admin_gui_ssl_cert_key", "status_ssl_cert_key"}
 	// prefixSecrets are the files and directories in a plane's prefix that hold secrets.
 	prefixSecrets = []string{
-		".reload-*", ".request_debug_token", "admin.token*", "cache", "cluster-ca.key", "cluster-identity.*", "cluster.key", "sluice.db*",
-		"ssl/default*.key", "ssl/admin-default*.key", "tmp",
+		".reload-*", ".request_debug_token", "admin.token*", "cache", "cluster-ca.key*", "cluster-identity.*", "cluster.key*",
+		"declared-hashes", "join.token", "scratch.db*", "sluice.db*", "ssl/default*.key", "ssl/admin-default*.key", "tmp",
 	}
 	// storeVariables and storeFileVariables are where the PostgreSQL driver finds the secrets that store_url lacks.
 	storeVariables     = []string{"PGPASSWORD", "PGSSLPASSWORD"}
@@ -82,16 +82,22 @@ func (s *Settings) SecretFile(path string) bool {
 		// may still manage to open it.
 		return errors.Is(err, syscall.ENAMETOOLONG) || errors.Is(err, syscall.ELOOP)
 	}
-	for _, secret := range s.secretFiles() {
-		if other, err := os.Stat(secret); err == nil && os.SameFile(info, other) {
-			return true
-		}
+	if isAmong(info, s.secretFiles()) {
+		return true
 	}
 	if path, err = filepath.EvalSymlinks(path); err == nil {
 		path, err = filepath.Abs(path)
 	}
 	// /proc exposes the environment and the command line.
-	return err != nil || strings.HasPrefix(path, "/proc/") || isPrefixSecret(path)
+	return err != nil || strings.HasPrefix(path, "/proc/") || isInPrefix(path, prefixSecrets)
+}
+
+// isAmong reports whether one of the paths leads to a file.
+func isAmong(file os.FileInfo, paths []string) bool {
+	return slices.ContainsFunc(paths, func(path string) bool {
+		other, err := os.Stat(path)
+		return err == nil && os.SameFile(file, other)
+	})
 }
 
 // secretFiles returns the paths that may hold secrets: the settings file, mounted secret files, key
@@ -123,9 +129,9 @@ func (s *Settings) secretFiles() []string {
 	return files
 }
 
-// isPrefixSecret reports whether path is one of the secret files in a prefix directory. A prefix is
+// isInPrefix reports whether path is in a prefix directory, and matches one of the patterns there. A prefix is
 // recognized by its lock file, so the prefix of the other plane on the same machine is covered too.
-func isPrefixSecret(path string) bool {
+func isInPrefix(path string, patterns []string) bool {
 	for dir := path; dir != filepath.Dir(dir); {
 		dir = filepath.Dir(dir)
 		if !slices.ContainsFunc([]string{"sluice-dataplane.lock", "sluice-controlplane.lock"}, func(lock string) bool {
@@ -135,7 +141,7 @@ func isPrefixSecret(path string) bool {
 			continue
 		}
 		below, _ := filepath.Rel(dir, path) // both are absolute
-		for _, pattern := range prefixSecrets {
+		for _, pattern := range patterns {
 			if match, _ := filepath.Match(pattern, below); match || strings.HasPrefix(below, pattern+"/") {
 				return true
 			}

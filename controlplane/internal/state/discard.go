@@ -15,7 +15,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
-// NewFiles are the paths of a store that this process has created, and of its first admin token.
+// NewFiles are the paths of a store that this process has created, and of its first tokens.
 type NewFiles []string
 
 // OpenOrCreate is Open for a command that may create the store, and must remove it if it then fails.
@@ -28,16 +28,16 @@ func OpenOrCreate(ctx context.Context, s *settings.Settings, record *standing.Re
 	}
 
 	prefix := s.Path("prefix")
+	storePath := StorePath(s)
 	var missing NewFiles
-	for _, name := range []string{TokenFile, StoreFile} {
-		path := filepath.Join(prefix, name)
+	for _, path := range []string{filepath.Join(prefix, TokenFile), filepath.Join(prefix, JoinTokenFile), storePath} {
 		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 			missing = append(missing, path)
 		}
 	}
 
 	opened, err := open(ctx, s, record, log)
-	if err != nil || Shared(s) || !slices.Contains(missing, filepath.Join(prefix, StoreFile)) {
+	if err != nil || Shared(s) || !slices.Contains(missing, storePath) {
 		return opened, nil, err
 	}
 

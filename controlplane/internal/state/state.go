@@ -28,9 +28,11 @@ import (
 // Files in the prefix directory.
 const (
 	// StoreFile is the bbolt store.
-	StoreFile = "sluice.db"
+	StoreFile = settings.StoreFile
 	// TokenFile holds the first admin token.
 	TokenFile = "admin.token"
+	// JoinTokenFile holds the first join token.
+	JoinTokenFile = "join.token"
 	// LockName names the lock that a running control plane holds.
 	LockName = "sluice-controlplane"
 )
@@ -46,7 +48,7 @@ func backendFor(s *settings.Settings, record *standing.Record, log hclog.Logger)
 		return nil, errStateless
 	}
 
-	o, err := fileOptions(s, filepath.Join(s.Path("prefix"), StoreFile))
+	o, err := fileOptions(s, StorePath(s))
 	o.Logger = log
 	o.ExpectedLineage = record.Lineage
 	if !Shared(s) || err != nil {
@@ -181,7 +183,8 @@ func RestoreOwner(prefix string) error {
 	if !ok || owner.Uid == 0 {
 		return nil
 	}
-	for _, name := range []string{StoreFile, ledgerFile, releasedWindowsFile, identity.CAFile, identity.CAKeyFile, LockName + ".lock"} {
+	names := []string{StoreFile, settings.DeclaredStoreFile, ledgerFile, releasedWindowsFile, identity.CAFile, identity.CAKeyFile, LockName + ".lock"}
+	for _, name := range names {
 		if err := os.Lchown(filepath.Join(prefix, name), int(owner.Uid), int(owner.Gid)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}

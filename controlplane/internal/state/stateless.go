@@ -27,7 +27,6 @@ func Stateless(s *settings.Settings) bool { return s.String("kubernetes_lease") 
 // checkStateless refuses the settings that need a lasting store, or that would differ between control planes.
 func checkStateless(s *settings.Settings) error {
 	mode, _ := s.ClusterMTLS()
-	_, noStore := os.Lstat(filepath.Join(s.Path("prefix"), StoreFile))
 	var errs []error
 	require := func(met bool, what string) {
 		if !met {
@@ -43,7 +42,7 @@ func checkStateless(s *settings.Settings) error {
 	require(!s.Bool("kubernetes_bind_hosts"), "kubernetes_bind_hosts = off, because a takeover would forget the owners of hosts")
 	require(mode == "shared" && s.IsSet("cluster_cert_key"), "cluster_mtls = shared, with the same cluster_cert and cluster_cert_key on all control planes")
 	require(!s.Bool("enforce_rbac") || s.String("password") != "", "password with enforce_rbac, so that all control planes accept one token")
-	require(noStore != nil, "a prefix without the store "+StoreFile+", whose entities data planes would lose")
+	require(!exists(StorePath(s)), "a prefix without the store "+filepath.Base(StorePath(s))+", whose entities data planes would lose")
 	return errors.Join(errs...)
 }
 

@@ -159,6 +159,10 @@ func Restore(ctx context.Context, s *settings.Settings, file string, o RestoreOp
 		return err
 	}
 
+	if err = state.PromoteDeclaredStore(s); err != nil { // or the next start with a database would undo the restore
+		return fmt.Errorf("restore: %w", err)
+	}
+
 	_, _ = io.WriteString(notices, identityNotice(prefix, own.CAKey, theirs.CAKey, o.KeepIdentity)) // the restore must finish
 	if o.KeepIdentity {
 		if err = state.Compact(ctx, s); err != nil {

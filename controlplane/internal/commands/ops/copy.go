@@ -71,7 +71,7 @@ func readStore(ctx context.Context, s *settings.Settings, backend store.Backend,
 		defer client.Close()
 		from, err = client.Get(ctx, localStore)
 	case errors.Is(err, local.ErrNotRunning):
-		from, err = os.Open(filepath.Join(s.Path("prefix"), state.StoreFile))
+		from, err = os.Open(state.StorePath(s))
 	}
 	if err != nil {
 		return err
