@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/release"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/atomicfile"
 )
 
 // fleet lists the nodes and sends commands to them.
@@ -139,7 +140,7 @@ func (c *ControlPlane) openMembers(ctx context.Context) error {
 		return nil
 	}
 	if c.s.IsSet("cluster_cert") {
-		return nil // nodes have a certificate, and a token would give the configuration to whoever reads the log
+		return nil // nodes have a certificate
 	}
 
 	ctx = audit.WithRequest(ctx, &audit.Request{UserName: "control plane", Path: "start"})
@@ -149,14 +150,19 @@ func (c *ControlPlane) openMembers(ctx context.Context) error {
 		return err
 	}
 
-	// This is the only secret that is ever logged. The token expires, and can only be used to join
-	// nodes.
 	_, line, err := c.members.JoinLine(known, secret, "")
 	if err != nil {
 		return fmt.Errorf("cluster_advertise: %w", err)
 	}
 	c.log.Info("created the cluster CA", "file", filepath.Join(c.s.Path("prefix"), identity.CAKeyFile))
-	c.log.Info("data planes join with: sluice-dataplane --join "+line, "uses", known.Uses, "expires", time.Unix(known.ExpiresAt, 0).UTC().Format(time.RFC3339))
+
+	// The token is never logged: whoever joins with it gets the whole configuration.
+	path := filepath.Join(c.s.Path("prefix"), state.JoinTokenFile)
+	if err := atomicfile.Write(path, []byte(line+"\n"), 0o600); err != nil {
+		return fmt.Errorf("save the first join token: %w", err)
+	}
+	c.log.Info("created the first join token; pass the file or its content to a data plane as --join",
+		"file", path, "uses", known.Uses, "expires", time.Unix(known.ExpiresAt, 0).UTC().Format(time.RFC3339))
 	return nil
 }
 

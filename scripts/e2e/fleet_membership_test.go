@@ -25,7 +25,7 @@ func TestJoinWithToken(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	up := newEcho(t, "up")
-	c.control.awaitOutput("--join sluicejoin.")
+	c.control.awaitOutput(filepath.Join(c.prefix, "join.token"))
 	line := c.cli().must("token", "create", "--comment", "the walk")
 	if !strings.HasSuffix(line, "@"+c.clusterAddress) || strings.Contains(line, "\n") {
 		t.Fatalf("the join line is %q", line)

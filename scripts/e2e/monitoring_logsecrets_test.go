@@ -85,14 +85,12 @@ func composeEnvironment(t *testing.T, dir, service string, local map[string]stri
 }
 
 // checkClusterLogs uses secrets in a cluster with one node, and checks both planes' logs.
-// allowed is a text that the control plane may log.
-func checkClusterLogs(t *testing.T, c *cluster, allowed string, secrets ...string) {
+func checkClusterLogs(t *testing.T, c *cluster, secrets ...string) {
 	t.Helper()
 	n := c.nodes[0]
 	key := useSecrets(t, c.client, n.client)
 	nodeLog, nodeSecrets := stopAndReadLogs(t, n.program, n.prefix)
 	controlLog, controlSecrets := stopAndReadLogs(t, c.control, c.prefix)
-	controlLog = strings.Replace(controlLog, allowed, "", 1)
 	checkNoSecrets(t, controlLog+nodeLog, slices.Concat(secrets, nodeSecrets, controlSecrets, []string{key})...)
 }
 
@@ -122,6 +120,10 @@ func TestComposeClustersLogNoSecrets(t *testing.T) {
 			}
 
 			c.control.env = composeEnvironment(t, install.dir, install.control, local)
+			if install.dir == "kong" {
+				_, port, _ := strings.Cut(postgrestest.New(t).Address(), ":")
+				c.control.env = append(c.control.env, "KONG_PG_PORT="+port, "SLUICE_PG_USER=sluice", "KONG_PG_DATABASE=postgres")
+			}
 			c.control.start()
 			c.awaitAdminAPI()
 			if tokens := c.get("/clustering/tokens").list("data"); len(tokens) > 0 {
@@ -135,17 +137,21 @@ func TestComposeClustersLogNoSecrets(t *testing.T) {
 
 			// Joining still works on request.
 			c.joinNode(c.must("POST", "/clustering/tokens", object{}, 201).text("join"))
-			checkClusterLogs(t, c, "", pair.KeyPEM)
+			checkClusterLogs(t, c, pair.KeyPEM)
 		})
 	}
 }
 
-// The packages' two planes, like those of make run, have no cluster_cert. They log the first join token, and no other.
-func TestPackagedPlanesLogOnlyTheFirstToken(t *testing.T) {
+// The packages' two planes, like those of make run, have no cluster_cert. The first join token goes to a file.
+func TestPackagedPlanesLogNoSecrets(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0, "-c", "../../deploy/settings/controlplane.conf")
-	c.joinNode(c.cli().must("token", "create"), "-c", "../../deploy/settings/dataplane.conf")
-	checkClusterLogs(t, c, "data planes join with: sluice-dataplane --join "+joinTokenStart)
+	file := filepath.Join(c.prefix, "join.token")
+	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
+		t.Fatalf("join.token: %v, %v, want the mode 0600", info, err)
+	}
+	c.joinNode(file, "-c", "../../deploy/settings/dataplane.conf")
+	checkClusterLogs(t, c)
 }
 
 func checkGatewayLogs(t *testing.T, g *gateway) {

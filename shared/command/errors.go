@@ -6,12 +6,17 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
+
+// joinSecret matches a join token up to its secret. An error quotes a token that is given in the wrong place, and a
+// service's standard error is its log.
+var joinSecret = regexp.MustCompile(`(sluicejoin\.[0-9a-f]+\.)[\w-]+`)
 
 // PrintError writes one line per problem, prefixed with the program name. Indented lines continue the
 // previous one.
@@ -38,6 +43,7 @@ func errorLines(err error) (lines []string) {
 		}
 		text = strings.Replace(text, invalid.Error(), strings.Join(problems, "\n"), 1)
 	}
+	text = joinSecret.ReplaceAllString(text, "${1}***")
 	for line := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n") {
 		if strings.HasPrefix(line, " ") || !slices.Contains(lines, line) { // both planes may report the same problem
 			lines = append(lines, line)
