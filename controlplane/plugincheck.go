@@ -8,7 +8,10 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/lua"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
 // pluginCheck refuses the plugin configs that do not build. Releases up to 0.4.0 accepted any config with a vault
@@ -24,6 +27,21 @@ type pluginCheck struct {
 	checkStored sync.Once
 	// tolerated is a set of the results of mistakeOf.
 	tolerated sync.Map
+}
+
+// checkEnv is the pdk.Env in which the control plane builds plugin configs.
+type checkEnv struct {
+	pdk.Env
+
+	settings *settings.Settings
+}
+
+// OwnFile judges a path on this machine. Each data plane does the same on its own.
+func (e checkEnv) OwnFile(path string) bool { return e.settings.OwnFile(path) }
+
+// loadCheck returns the value of pluginCheck.build.
+func (c *ControlPlane) loadCheck(luaPool *lua.Pool) func(schema.Object) error {
+	return catalog.PluginLoadCheckIn(c.registry.Set, checkEnv{pdk.ValidatingEnv(nil, luaPool), c.s})
 }
 
 func (p *pluginCheck) readStored(tx store.Tx) error {

@@ -256,6 +256,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 		CacheSize:        d.cacheSize(),
 		BodyBuffer:       d.s.Size("client_body_buffer_size"),
 		TrustedRoots:     d.pluginRoots,
+		OwnFile:          d.s.OwnFile,
 		Logger:           d.log.Named("plugin"),
 		Control:          d.controlOf,
 	})

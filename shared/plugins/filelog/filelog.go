@@ -41,7 +41,7 @@ var pluginSchema = &schema.Schema{
 		schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...),
 		schema.PluginConfig(
 			schema.Field{Name: "path", Type: schema.String, Required: true, Match: "^[^*&%%\\`]+$", Err: "not a valid filename"}.
-				Reaching(schema.ReachFiles).Described("Path of the log file. It is created if missing; its directory must exist."),
+				Reaching(schema.ReachFiles).Described("Path of the log file. It is created if missing; its directory must exist. The gateway's own files are refused."),
 			schema.Field{Name: "reopen", Type: schema.Boolean, Default: false, Required: true}.
 				Described("Reopen the file for every write. Otherwise a renamed or deleted file is replaced within a second."),
 			schema.CustomFieldsByLua(),
@@ -72,6 +72,10 @@ type plugin struct {
 }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
+	guard, _ := env.(fileGuard)
+	if err := checkPath(guard, c.Path); err != nil {
+		return pdk.Phases{}, err
+	}
 	custom, err := kit.CustomFields(env, "file-log", c.CustomFieldsByLua)
 	if err != nil || env.Validating() {
 		return pdk.Phases{}, err
@@ -82,13 +86,24 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	}
 	p := &plugin{custom: custom}
 	p.feed, _ = env.Shared(key, func() any {
-		dest := &file{pool: openFiles(), path: c.Path, reopen: c.Reopen}
+		dest := &file{pool: openFiles(), guard: guard, path: c.Path, reopen: c.Reopen}
 		dest.unregister = logging.OnReopen(dest.rotate)
 		batching := sink.BestEffortQueueConfig(batchSize)
 		batching.MaxCoalescingDelay = 0.005 // each write costs a wake-up and a file system transaction
 		return sink.NewFeed(queue.Options{Config: batching, Send: sink.Concatenated(dest.write), FlushTimeout: flushTimeout, Logger: env.Logger()}, dest)
 	}).(*sink.Feed)
 	return pdk.Phases{Log: p.log}, nil
+}
+
+// fileGuard is implemented by a host that has files of its own; see settings.Settings.OwnFile.
+type fileGuard interface{ OwnFile(path string) bool }
+
+// checkPath refuses the gateway's own files. guard may be nil.
+func checkPath(guard fileGuard, path string) error {
+	if guard != nil && guard.OwnFile(path) {
+		return fmt.Errorf("path: %s is one of the gateway's own files; choose another, such as one in the folder logs of the prefix", path)
+	}
+	return nil
 }
 
 func (p *plugin) log(x *pdk.Exchange) {
@@ -105,6 +120,7 @@ func (p *plugin) log(x *pdk.Exchange) {
 type file struct {
 	path   string
 	reopen bool
+	guard  fileGuard
 	pool   *pool
 	handle handle
 
@@ -181,6 +197,9 @@ func (f *file) isStale(out *os.File) bool {
 
 // openPath creates a missing file with Kong's mode, so that log collectors running as another user can read it.
 func (f *file) openPath() (*os.File, error) {
+	if err := checkPath(f.guard, f.path); err != nil { // a link may have changed since the config was built
+		return nil, err
+	}
 	return logging.OpenFile(f.path, syscall.O_NONBLOCK, 0o644)
 }
 

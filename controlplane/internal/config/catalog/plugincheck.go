@@ -13,6 +13,11 @@ import (
 // PluginLoadCheck returns an Options.Check that checks whether a data plane could load a plugin config, by
 // instantiating the plugin. A disabled plugin's config passes, because no data plane loads it.
 func PluginLoadCheck(registry *pluginset.Set, luaPool *lua.Pool) func(schema.Object) error {
+	return PluginLoadCheckIn(registry, pdk.ValidatingEnv(nil, luaPool))
+}
+
+// PluginLoadCheckIn is PluginLoadCheck with an extension of pdk.ValidatingEnv.
+func PluginLoadCheckIn(registry *pluginset.Set, env pdk.Env) func(schema.Object) error {
 	return func(o schema.Object) error {
 		name, _ := o["name"].(string)
 		p := registry.ByName(name)
@@ -40,7 +45,7 @@ func PluginLoadCheck(registry *pluginset.Set, luaPool *lua.Pool) func(schema.Obj
 		if err != nil {
 			return err
 		}
-		_, err = p.Instantiate(pdk.ValidatingEnv(nil, luaPool), raw)
+		_, err = p.Instantiate(env, raw)
 		switch {
 		case references == 0:
 			return err

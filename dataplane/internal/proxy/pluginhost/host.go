@@ -48,6 +48,8 @@ type Options struct {
 	AlwaysVerify bool
 	// BodyBuffer is the value of pdk.Node.BodyBuffer, in bytes; 0 means pdk.DefaultBodyBuffer.
 	BodyBuffer int64
+	// OwnFile reports whether a path leads to one of the gateway's own files, which plugins must not write. It may be nil.
+	OwnFile func(path string) bool
 	// Control returns a plugin's client for the control plane. It may be nil.
 	Control func(plugin string) pdk.Control
 	// Leases keeps the state of cluster counters across restarts. It may be nil.

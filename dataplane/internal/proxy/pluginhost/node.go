@@ -75,6 +75,11 @@ func (n *node) TrustedRoots() *x509.CertPool { return n.host.options.TrustedRoot
 // BodyBuffer implements pdk.Node.
 func (n *node) BodyBuffer() int64 { return n.host.options.BodyBuffer }
 
+// OwnFile calls Options.OwnFile.
+func (n *node) OwnFile(path string) bool {
+	return n.host.options.OwnFile != nil && n.host.options.OwnFile(path)
+}
+
 // Lua implements pdk.Node.
 func (n *node) Lua() *lua.Pool { return n.host.options.Lua }
 
