@@ -24,7 +24,8 @@ func TestApplyThatLosesItsResponseSaysHowToFindOut(t *testing.T) {
 	}))
 	defer relay.Close()
 
-	arguments := " --admin-url " + relay.URL + " " + saveText(t, filepath.Join(t.TempDir(), "kong.yml"), startupDocument)
+	const document = `{_format_version: "3.0", consumers: [{username: ann}]}`
+	arguments := " --admin-url " + relay.URL + " " + saveText(t, filepath.Join(t.TempDir(), "kong.yml"), document)
 	if out := g.expect("apply --yes"+arguments, 1, "may have been applied", `run "diff"`); strings.Contains(out, "TLS") {
 		t.Errorf("apply blames TLS:\n%s", out)
 	}

@@ -67,7 +67,13 @@ func TestStartupFileRefusesWritesAndLeavesTheStore(t *testing.T) {
 		node := newGateway(t, "KONG_ROLE=data_plane", "SLUICE_JOIN="+filepath.Join(g.prefix, "join.token")).startAndWait()
 		node.await("/kept", 200)
 		g.stop()
-		readStore := func() string { return readMatchingFiles(t, g.prefix, "sluice.db")[0] }
+		readStore := func() string {
+			content, err := os.ReadFile(filepath.Join(g.prefix, "sluice.db"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(content)
+		}
 		before := readStore()
 
 		g.env = append(g.env, variable)
