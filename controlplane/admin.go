@@ -57,7 +57,6 @@ func (c *ControlPlane) runtimeChecks() problems.Options {
 	checks := c.configurationChecks()
 	checks.Nodes = c.nodes.Nodes
 	checks.ControlPlanes = c.cluster.Members
-	checks.OverwrittenBy = c.overwrittenBy
 	checks.ReloadFailed = c.startup.reloadFailed.Load
 	checks.Traffic = c.traffic.Store
 	checks.Collisions = c.collisions
@@ -92,18 +91,17 @@ func (c *ControlPlane) adminOptions(revisions *history.History) admin.Options {
 	}
 
 	return admin.Options{
-		Catalog:       entities,
-		Kinds:         c.kinds,
-		Plugins:       c.registry.Set,
-		Filters:       c.filters,
-		Dialect:       dialect.Of(c.s.String("kong_version")),
-		History:       revisions,
-		Declarative:   c.declarative,
-		DBLess:        dbless,
-		Batches:       c.batches,
-		Rollouts:      c.rollouts,
-		Position:      c.latestPosition,
-		WriteWarnings: state.StartupFileOf(c.s).WriteWarnings(),
+		Catalog:     entities,
+		Kinds:       c.kinds,
+		Plugins:     c.registry.Set,
+		Filters:     c.filters,
+		Dialect:     dialect.Of(c.s.String("kong_version")),
+		History:     revisions,
+		Declarative: c.declarative,
+		DBLess:      dbless,
+		Batches:     c.batches,
+		Rollouts:    c.rollouts,
+		Position:    c.latestPosition,
 
 		Fleet:         c.fleet(),
 		FleetWarnings: c.fleetWarnings,

@@ -26,6 +26,7 @@ import (
 func (c *ControlPlane) openCatalog(ctx context.Context) error {
 	return runStages(ctx,
 		c.lockPrefix,
+		c.selectStoreFile,
 		c.copyKongDatabase,
 		c.openStore,
 		c.loadPlugins,
@@ -117,7 +118,7 @@ func (c *ControlPlane) prepareWrites(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.pluginCheck.build = catalog.PluginLoadCheck(c.registry.Set, luaPool)
+	c.pluginCheck.build = c.loadCheck(luaPool)
 	if err := c.store.View(ctx, c.pluginCheck.readStored); err != nil {
 		return fmt.Errorf("read plugins: %w", err)
 	}

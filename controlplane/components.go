@@ -58,10 +58,8 @@ type ControlPlane struct {
 	id, hostname string
 	closers      []func() error // in the order in which the resources were opened
 	// failed makes Close remove a store that this control plane has created.
-	failed bool
-	// startPosition is the store's position once the startup file, if any, is loaded.
-	startPosition store.Position
-	startup       startupFileState
+	failed  bool
+	startup startupFileState
 
 	store        store.Store
 	writeStore   store.Store      // wraps store; all writes must go through it

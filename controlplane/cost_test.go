@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/testkit/openapitest"
@@ -48,6 +49,8 @@ type costWalk struct {
 	calls  []callCost
 	// document is the OpenAPI document that every response must match.
 	document *openapitest.Document
+	// startPosition is that of the store before it is filled.
+	startPosition store.Position
 }
 
 type callCost struct {

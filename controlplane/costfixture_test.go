@@ -49,6 +49,8 @@ func openCostWalk(t *testing.T) *costWalk {
 	}
 	t.Cleanup(func() { _ = w.Close() })
 	w.must(w.open(t.Context()))
+	w.startPosition, err = w.store.Position()
+	w.must(err)
 
 	w.document, err = openapitest.Parse(w.browser.send(http.StatusOK, "GET /openapi.json", w.header...).Body.Bytes())
 	w.must(err)

@@ -68,13 +68,8 @@ func (c *ControlPlane) openAccessLogs(context.Context) error {
 }
 
 // loadConfiguration loads the startup file, if any. It then enables the check that the nodes' versions support a write.
-func (c *ControlPlane) loadConfiguration(ctx context.Context) (err error) {
+func (c *ControlPlane) loadConfiguration(ctx context.Context) error {
 	if err := c.loadDeclarativeConfig(ctx, openStartupFile); err != nil {
-		return err
-	}
-
-	c.startPosition, err = c.store.Position()
-	if err != nil {
 		return err
 	}
 

@@ -43,7 +43,7 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context, open fileOpene
 		return nil
 	}
 	if file.Role == state.FileIgnored {
-		c.log.Warn("ignored " + file.Setting + `: database is set to postgres; set database = off to run from it, or load it once with "apply"`)
+		c.log.Warn("ignored " + file.Setting + `: database is set to postgres; remove that setting or set it to off to run from the file, or load it once with "apply"`)
 		return nil
 	}
 
@@ -71,16 +71,6 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context, open fileOpene
 		c.log.Warn("cannot remember password hashes; the next start computes them again", "error", err)
 	}
 	return nil
-}
-
-// overwrittenBy returns the setting whose document will undo the writes since the start, or "".
-func (c *ControlPlane) overwrittenBy() string {
-	file := state.StartupFileOf(c.s)
-	head, err := c.store.Position()
-	if file.Role != state.FileOverwrites || err != nil || head == c.startPosition {
-		return ""
-	}
-	return file.Setting
 }
 
 func openStartupFile(ctx context.Context, file state.StartupFile) (*declarative.Input, error) {
@@ -112,12 +102,8 @@ func (d deletions) observe(kind, id string, body []byte) {
 }
 
 func (d deletions) log(log hclog.Logger, file state.StartupFile) {
-	level := hclog.Warn
-	if file.Role == state.FileIsSource { // editing the file is the usual way to delete
-		level = hclog.Info
-	}
 	for _, kind := range slices.Sorted(maps.Keys(d)) {
-		log.Log(level, "loading "+file.Setting+" deletes stored entities that it lacks",
+		log.Info("loading "+file.Setting+" deletes stored entities that it lacks",
 			"kind", kind, "count", d[kind].count, "first_ids", strings.Join(d[kind].firstIDs, ","))
 	}
 }
@@ -162,8 +148,6 @@ func (c *ControlPlane) SkippedByReload() []string {
 		return []string{file.Setting + ": it is ignored, because database is set to postgres"}
 	case file.Path == "":
 		return []string{file.Setting + ": only a start loads it"}
-	case file.Role == state.FileOverwrites:
-		return []string{file.Setting + ": without database = off, only a start loads it"}
 	}
 	return nil
 }

@@ -85,9 +85,8 @@ type Options struct {
 	Problems *problems.Checker
 	// Alerts sends the message of /clustering/alerts/test. Nil means that alert_webhook_url is not set.
 	Alerts *alerts.Notifier
-	// WriteWarnings are the warnings for every write that changes an entity. FleetWarnings returns those for every
-	// write, because one that changes nothing in the store may still be missing on a node. Both are optional, and need Problems.
-	WriteWarnings []string
+	// FleetWarnings returns the warnings for every write, because one that changes nothing in the store may still be
+	// missing on a node. It is optional, and needs Problems.
 	FleetWarnings func() []string
 	// Declarative serves /config. If it is nil, /config returns 400.
 	Declarative changes.Declarative

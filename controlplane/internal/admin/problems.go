@@ -115,19 +115,12 @@ func (a *API) reportProblems(handle rest.Handler) rest.Handler {
 			warnings = a.o.FleetWarnings()
 		}
 
-		wroteEntity := false
-		c.Ctx = batch.Observe(ctx, func(kind, id string, body []byte) {
-			wroteEntity = true
-			change.Observe(kind, id, body)
-		})
+		c.Ctx = batch.Observe(ctx, change.Observe)
 		out, err := handle(c)
 		if err != nil || out.Status >= http.StatusBadRequest {
 			return out, err
 		}
 
-		if wroteEntity {
-			warnings = slices.Concat(a.o.WriteWarnings, warnings)
-		}
 		prependWarnings(c.Writer.Header(), warnings)
 
 		found, err := change.Problems(ctx)

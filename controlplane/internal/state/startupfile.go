@@ -12,8 +12,6 @@ const (
 	FileIsSource
 	// FileIgnored means that the operator chose a database. As in Kong, the file is never read.
 	FileIgnored
-	// FileOverwrites means that database is unset: the store takes writes, and each start replaces them.
-	FileOverwrites
 )
 
 // StartupFile is the declarative configuration in the settings.
@@ -36,18 +34,8 @@ func StartupFileOf(s *settings.Settings) StartupFile {
 		return StartupFile{}
 	case s.String("database") == "off":
 		f.Role = FileIsSource
-	case s.IsSet("database"):
-		f.Role = FileIgnored
 	default:
-		f.Role = FileOverwrites
+		f.Role = FileIgnored
 	}
 	return f
-}
-
-// WriteWarnings returns what anyone who writes to the store must know of the file.
-func (f StartupFile) WriteWarnings() []string {
-	if f.Role != FileOverwrites {
-		return nil
-	}
-	return []string{"the next start loads " + f.Setting + " again, which undoes writes to its workspace; to keep them, set database = postgres"}
 }

@@ -51,8 +51,6 @@ type Options struct {
 	Stateless bool
 	// Settings say what Lua code may do; nil leaves it unchecked.
 	Settings *settings.Settings
-	// OverwrittenBy returns the setting whose document will undo writes at the next start, or "". It may be nil.
-	OverwrittenBy func() string
 	// ReloadFailed reports whether the last reload of declarative_config failed. It may be nil.
 	ReloadFailed func() bool
 	// StoreDir is the directory of the store's file, or "" to leave its disk unchecked.

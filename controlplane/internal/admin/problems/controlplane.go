@@ -56,11 +56,6 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 		}
 	}
 
-	if c.o.OverwrittenBy != nil {
-		if setting := c.o.OverwrittenBy(); setting != "" {
-			found = append(found, startUndoesWrites.at(self, "it has accepted writes, but each start replaces a workspace with %s", setting))
-		}
-	}
 	if c.o.ReloadFailed != nil && c.o.ReloadFailed() {
 		found = append(found, fileNotLoaded.at(self, "the last reload of declarative_config failed, so it keeps the previous configuration"))
 	}
