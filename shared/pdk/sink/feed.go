@@ -91,3 +91,13 @@ func BestEffortQueueConfig(batch int) queue.Config {
 	}
 	return c
 }
+
+// RetryingQueueConfig is like [BestEffortQueueConfig], but retries a failed batch for ResendTime, at least once a second.
+// Use it for a connection, so that a restart of the collector loses nothing.
+func RetryingQueueConfig(batch int) queue.Config {
+	c := BestEffortQueueConfig(batch)
+	c.MaxRetryTime = ResendTime.Seconds()
+	c.InitialRetryDelay = 0.01
+	c.MaxRetryDelay = 1
+	return c
+}

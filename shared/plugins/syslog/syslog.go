@@ -1,6 +1,6 @@
 // Package syslog implements the syslog plugin, which writes request logs to the local syslog socket,
-// with a severity that depends on the status. While the daemon is down, entries are dropped and
-// counted.
+// with a severity that depends on the status. While the daemon is down, entries wait in a
+// bounded queue.
 package syslog
 
 import (
@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
@@ -77,7 +78,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p.feed, _ = env.Shared("syslog", func() any {
 		output := &syslogConn{sockets: sockets}
 		send := func(ctx context.Context, batch []*queue.Entry) error { return output.send(ctx, batch[0].B) }
-		return sink.NewFeed(queue.Options{Config: sink.BestEffortQueueConfig(1), Send: send, Logger: env.Logger()}, output)
+		return sink.NewFeed(queue.Options{Config: sink.RetryingQueueConfig(1), Send: send, Logger: env.Logger()}, output)
 	}).(*sink.Feed)
 	return pdk.Phases{Log: p.log}, nil
 }
@@ -122,6 +123,10 @@ func (d *syslogConn) send(ctx context.Context, message []byte) error {
 		if err == nil {
 			return nil
 		}
+		if errors.Is(err, syscall.EMSGSIZE) { // no retry can send it
+			return &queue.SendError{Err: fmt.Errorf("write to the system log: %w", err), Permanent: true}
+		}
+
 		_ = d.Close()
 		if try == 1 {
 			return fmt.Errorf("write to the system log: %w", err)

@@ -7,11 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
+	"github.com/sluice-gateway/sluice/shared/pdk/sink"
 	"github.com/sluice-gateway/sluice/shared/plugins/syslog"
 	"github.com/sluice-gateway/sluice/shared/schema/schematest"
 	"github.com/sluice-gateway/sluice/shared/testkit"
@@ -78,25 +80,46 @@ func TestSeverities(t *testing.T) {
 	}
 }
 
-// Entries are dropped while there is no daemon, and delivery resumes once one starts.
+// Entries wait for a daemon that has yet to start, and for one that restarts.
 func TestDaemonDown(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	t.Cleanup(syslog.SetSockets(path))
 	p := pdktest.Build(t, pdktest.Options{Plugin: syslog.Plugin})
-	p.Do(pdktest.Request{Path: "/lost"})
-	p.Env.Each(func(_ string, state any) {
-		q := state.(interface{ Close() error })
-		_ = q.Close()
+
+	for i := range 20 {
+		p.Do(pdktest.Request{Path: fmt.Sprint("/entry-", i)})
+	}
+	testkit.WaitFor(t, "a try without a daemon", func() (tried bool) {
+		p.Env.Each(func(_ string, state any) { tried = state.(*sink.Feed).Counts().Waiting < 20 })
+		return tried
 	})
 	first := listenSyslog(t, path)
-	p = pdktest.Build(t, pdktest.Options{Plugin: syslog.Plugin})
-	p.Do(pdktest.Request{Path: "/1"})
-	readMessage(t, first)
+	for i := range 20 {
+		expectEntry(t, first, fmt.Sprint("/entry-", i))
+	}
+
 	_ = first.Close()
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	second := listenSyslog(t, path)
-	p.Do(pdktest.Request{Path: "/2"})
-	readMessage(t, second)
+	p.Do(pdktest.Request{Path: "/later"})
+	expectEntry(t, listenSyslog(t, path), "/later")
+}
+
+func expectEntry(t *testing.T, c *net.UnixConn, path string) {
+	t.Helper()
+	if got := readMessage(t, c); !strings.Contains(got, path+`"`) {
+		t.Errorf("got %.200s, want the entry of %s", got, path)
+	}
+}
+
+func TestOversizedEntryBlocksNoOther(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "log")
+	t.Cleanup(syslog.SetSockets(path))
+	c := listenSyslog(t, path)
+
+	p := pdktest.Build(t, pdktest.Options{Plugin: syslog.Plugin})
+	p.Do(pdktest.Request{Path: "/" + strings.Repeat("a", 8<<20)})
+	p.Do(pdktest.Request{Path: "/small"})
+	expectEntry(t, c, "/small")
 }

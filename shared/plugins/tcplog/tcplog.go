@@ -1,13 +1,11 @@
 // Package tcplog implements the tcp-log plugin, which writes request logs, one per line, over a
 // persistent TCP or TLS connection. The server's certificate is verified only with ssl_verify. Entries
-// wait while the server is unreachable. If it refuses the connection, they are dropped and counted.
+// wait in a bounded queue while the server is down.
 package tcplog
 
 import (
-	"errors"
 	"net"
 	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
@@ -81,7 +79,8 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 
 	p := &plugin{custom: custom}
 	p.feed, _ = env.Shared(key, func() any {
-		return sink.NewStreamFeed(queueOptions(env), sink.StreamOptions{
+		retrying := queue.Options{Config: sink.RetryingQueueConfig(maxBatchSize), Logger: env.Logger()}
+		return sink.NewStreamFeed(retrying, sink.StreamOptions{
 			Address:      net.JoinHostPort(c.Host, strconv.Itoa(c.Port)),
 			TLS:          c.TLS,
 			ServerName:   c.TLSSNI,
@@ -92,27 +91,6 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		})
 	}).(*sink.Feed)
 	return pdk.Phases{Log: p.log}, nil
-}
-
-// queueOptions retries unsent entries during a network outage for sink.ResendTime, the limit that also applies to
-// entries that were already written to the connection.
-func queueOptions(env pdk.Env) queue.Options {
-	c := sink.BestEffortQueueConfig(maxBatchSize)
-	c.MaxRetryTime = sink.ResendTime.Seconds()
-	c.InitialRetryDelay = 0.01
-	c.MaxRetryDelay = 1
-	return queue.Options{Config: c, Retryable: isUnreachable, Logger: env.Logger()}
-}
-
-// isUnreachable reports whether err is a network failure, as opposed to a refused connection or an unknown host.
-func isUnreachable(err error) bool {
-	if lookup, ok := errors.AsType[*net.DNSError](err); ok {
-		return !lookup.IsNotFound
-	}
-	if network, ok := errors.AsType[net.Error](err); ok && network.Timeout() {
-		return true
-	}
-	return errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
 }
 
 func (p *plugin) log(x *pdk.Exchange) {

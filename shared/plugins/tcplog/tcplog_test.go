@@ -117,8 +117,9 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-// An unreachable server loses log entries but does not affect requests.
+// An unreachable server does not affect requests.
 func TestServerDown(t *testing.T) {
+	testkit.Integration(t) // closing the queue waits for the server
 	port := testkit.FreeAddress(t).Port
 	p := pdktest.Build(t, pdktest.Options{Plugin: tcplog.Plugin, Config: fmt.Sprintf(`{"host":"127.0.0.1","port":%d,"timeout":1000}`, port)})
 	for range 100 {
