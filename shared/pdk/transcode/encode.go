@@ -7,7 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
+	"math/big"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -248,10 +249,10 @@ func (e Encoder) fieldValue(f protoreflect.FieldDescriptor, v any, empty func() 
 		n, err := parseInteger(text, 64)
 		return protoreflect.ValueOfInt64(n), err
 	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind:
-		n, err := strconv.ParseUint(text, 10, 32)
+		n, err := strconv.ParseUint(plainInteger(text), 10, 32)
 		return protoreflect.ValueOfUint32(uint32(n)), err
 	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
-		n, err := strconv.ParseUint(text, 10, 64)
+		n, err := strconv.ParseUint(plainInteger(text), 10, 64)
 		return protoreflect.ValueOfUint64(n), err
 	case protoreflect.FloatKind:
 		n, err := strconv.ParseFloat(text, 32)
@@ -275,15 +276,22 @@ func parseBool(s string) (bool, error) {
 	return n != 0, err
 }
 
-// parseInteger parses an integer, which may also be written as 1e3 or 5.0.
 func parseInteger(s string, bits int) (int64, error) {
-	n, err := strconv.ParseInt(s, 10, bits)
-	if err == nil {
-		return n, nil
+	return strconv.ParseInt(plainInteger(s), 10, bits)
+}
+
+// decimalNumber matches the spellings that plainInteger evaluates. Its bounds keep that cheap.
+var decimalNumber = regexp.MustCompile(`^[+-]?\d{0,64}(\.\d{0,64})?([eE][+-]?\d{1,3})?$`)
+
+// plainInteger returns the digits of an integer that is written as 1e3 or 5.0, and any other text as it is.
+// It never rounds, as a float64 would above 2^53.
+func plainInteger(s string) string {
+	if !strings.ContainsAny(s, ".eE") || !decimalNumber.MatchString(s) {
+		return s
 	}
-	f, ferr := strconv.ParseFloat(s, 64)
-	if ferr != nil || f != math.Trunc(f) || math.Abs(f) >= math.Pow(2, float64(min(bits-1, 53))) {
-		return 0, err
+	n, ok := new(big.Rat).SetString(s)
+	if !ok || !n.IsInt() {
+		return s
 	}
-	return int64(f), nil
+	return n.Num().String()
 }
