@@ -24,7 +24,7 @@ func (r *Resolver) buildAnswer(name string, previous *Answer, o searchResult) *A
 	now := r.o.Now()
 	a := o.answer
 	if a == nil {
-		return r.failureAnswer(name, previous, o.errorAnswer(previous), now)
+		return r.failureAnswer(name, previous, o, now)
 	}
 
 	if r.o.ValidTTL > 0 && a.Type != Hosts {
@@ -81,10 +81,11 @@ func (r *Resolver) recheckInterval(previous *Answer, o searchResult) time.Durati
 // failureAnswer returns the answer to cache after a failed lookup. It keeps the previous records until
 // they are too stale. After NXDOMAIN it keeps them only until their TTL expires, because the address
 // may then belong to another server.
-func (r *Resolver) failureAnswer(name string, previous, failure *Answer, now time.Time) *Answer {
+func (r *Resolver) failureAnswer(name string, previous *Answer, o searchResult, now time.Time) *Answer {
+	failure := o.errorAnswer(previous)
 	ttl := r.o.ErrorTTL
 	if errors.Is(failure.Err, ErrNotFound) {
-		ttl = r.o.NotFoundTTL
+		ttl = r.notFoundTTL(o)
 	}
 	shortage := dial.IsShortage(failure.Err)
 	if shortage {

@@ -102,6 +102,7 @@ func (l *lookup) exchange(ctx context.Context, name string, code uint16) (*dns.M
 			switch {
 			case err == nil:
 				s.failedAt.Store(0)
+				l.negative.note(answer)
 				return answer, nil
 			case ctx.Err() != nil:
 				return nil, fmt.Errorf("%w: %w", ErrServer, ctx.Err())

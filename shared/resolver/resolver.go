@@ -64,7 +64,8 @@ type Options struct {
 	// ValidTTL overrides the TTL of answers; 0 keeps the records' TTL.
 	ValidTTL time.Duration
 	// StaleTTL is how long an expired answer may be used while it is refreshed; the default is 1h.
-	// NotFoundTTL and ErrorTTL are how long failures are cached; the defaults are 30s and 1s.
+	// NotFoundTTL is how long a missing name is cached; the default is its zone's negative TTL, from 1s to 30s.
+	// ErrorTTL is how long other failures are cached; the default is 1s.
 	StaleTTL, NotFoundTTL, ErrorTTL time.Duration
 	// CacheSize is the maximum number of cached names; 0 means 10000.
 	CacheSize int
@@ -90,6 +91,8 @@ type Resolver struct {
 	unregister func()   // unregisters from package dial; nil unless created by Start
 	// fallback resolves the names that this resolver cannot, for package dial only. It may be nil.
 	fallback *Resolver
+	// followsSOA is set if Options.NotFoundTTL was not given, and is therefore only an upper bound.
+	followsSOA bool
 
 	mu      sync.Mutex
 	size    int // number of entries in cache
@@ -124,12 +127,14 @@ type cacheEntry struct {
 // New reads resolv.conf and the hosts file and returns a Resolver. Call Close to stop its background
 // work.
 func New(o Options) (*Resolver, error) {
+	followsSOA := o.NotFoundTTL == 0
 	o = o.withDefaults()
 	sys, err := readSystemFiles(o)
 	if err != nil {
 		return nil, err
 	}
 	r := &Resolver{o: o, log: o.Logger, system: sys, pending: map[string]*pendingLookup{}, watched: map[string]*watcherSet{}, wake: make(chan struct{}, 1)}
+	r.followsSOA = followsSOA
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.work.Go(r.refreshLoop)
 	return r, nil

@@ -50,7 +50,8 @@ type lookup struct {
 	// previous is the query that produced the cached records. It is zero if they are no longer usable.
 	previous querySource
 	// sawSRV is set once SRV records have arrived and their targets are being resolved.
-	sawSRV atomic.Bool
+	sawSRV   atomic.Bool
+	negative negativeTTL
 }
 
 // searchResult is the result of a search, or of a part of it.
@@ -66,6 +67,8 @@ type searchResult struct {
 	// itself, or 0. That name exists, so the search skips the candidates after it.
 	selfSRVIndex int
 	usedLast     bool
+	// negativeTTL is how long the zones let the name be cached as missing, or 0 if none says.
+	negativeTTL time.Duration
 }
 
 // merge combines o with the outcome of the record types tried after it.
@@ -124,7 +127,9 @@ func (r *Resolver) resolve(ctx context.Context, key string, previous *Answer) se
 	}
 
 	if ipsOnly {
-		return l.searchBothFamilies(ctx, name)
+		o := l.searchBothFamilies(ctx, name)
+		o.negativeTTL = l.negative.shortest
+		return o
 	}
 
 	var last Type
@@ -134,6 +139,7 @@ func (r *Resolver) resolve(ctx context.Context, key string, previous *Answer) se
 
 	o := l.search(ctx, name, l.conf.candidateNames(name), r.recordTypes(name, last), 0)
 	o.usedLast = last != 0
+	o.negativeTTL = l.negative.shortest
 	return o
 }
 

@@ -51,7 +51,9 @@ func optionsFromSettings(s *settings.Settings) (Options, error) {
 		o.ValidTTL = s.Duration("dns_valid_ttl")
 		o.StaleTTL = zeroAsDisabled(s.Duration("dns_stale_ttl"))
 		o.ErrorTTL = zeroAsDisabled(s.Duration("dns_error_ttl"))
-		o.NotFoundTTL = zeroAsDisabled(s.Duration("dns_not_found_ttl"))
+		if s.IsSet("dns_not_found_ttl") {
+			o.NotFoundTTL = zeroAsDisabled(s.Duration("dns_not_found_ttl"))
+		}
 		o.CacheSize = s.Int("dns_cache_size")
 		o.NoSync = s.Bool("dns_no_sync")
 	}

@@ -23,6 +23,10 @@ func TestResolverOptions(t *testing.T) {
 	}{
 		{"defaults", nil, Options{
 			Hosts: "/etc/hosts", Order: []Type{Last, SRV, A, CNAME},
+			StaleTTL: time.Hour, ErrorTTL: time.Second, CacheSize: 10000,
+		}, ""},
+		{"the default spelled out", []string{"--dns_not_found_ttl", "30"}, Options{
+			Hosts: "/etc/hosts", Order: []Type{Last, SRV, A, CNAME},
 			StaleTTL: time.Hour, NotFoundTTL: 30 * time.Second, ErrorTTL: time.Second, CacheSize: 10000,
 		}, ""},
 		{"older client", []string{

@@ -89,7 +89,13 @@ var upstreamKeys = []Key{
 	},
 	{Name: "dns_valid_ttl", Kind: Duration, Planes: BothPlanes, Description: "Overrides the TTL of DNS records."},
 	{Name: "dns_stale_ttl", Kind: Duration, Default: "3600", Planes: BothPlanes, Description: "How long an expired DNS record is used while it is refreshed."},
-	{Name: "dns_not_found_ttl", Kind: Duration, Default: "30", Planes: BothPlanes, Description: "TTL of DNS responses for names that do not exist."},
+	{
+		Name:        "dns_not_found_ttl",
+		Kind:        Duration,
+		Default:     "30",
+		Planes:      BothPlanes,
+		Description: "TTL of DNS responses for names that do not exist. Unless this is set, a shorter negative TTL in the zone's SOA record applies, down to 1 second.",
+	},
 	{Name: "dns_error_ttl", Kind: Duration, Default: "1", Planes: BothPlanes, Description: "TTL of DNS errors."},
 	{Name: "dns_cache_size", Kind: Int, Default: "10000", Planes: BothPlanes, Min: 1, Max: 1 << 30, Description: "Maximum number of names in the DNS cache."},
 	{

@@ -146,6 +146,16 @@ type responseWriter interface {
 	WriteMsg(*dns.Msg) error
 }
 
+// soaOf returns the SOA record of the closest zone that has the name, which RFC 2308 adds to a negative response.
+func (s *Server) soaOf(name string) []dns.RR {
+	for _, start := range dns.Split(name) {
+		if soa := s.records[name[start:]+" SOA"]; soa != nil {
+			return slices.Clone(soa)
+		}
+	}
+	return nil
+}
+
 func (s *Server) serve(w responseWriter, q *dns.Msg, network string) {
 	s.mu.Lock()
 	name := strings.ToLower(q.Question[0].Name)
@@ -178,6 +188,9 @@ func (s *Server) serve(w responseWriter, q *dns.Msg, network string) {
 	if code, ok := s.faults.Codes[name+" "+kind]; ok {
 		m.Rcode = code
 		m.Answer = nil
+	}
+	if len(m.Answer) == 0 {
+		m.Ns = s.soaOf(name)
 	}
 	silent := s.faults.Silent || m.Rcode == Drop
 	broken := s.faults.Broken
