@@ -22,7 +22,7 @@ var needsNoReader = regexp.MustCompile("^(" + strings.Join([]string{
 	// They are labels for people.
 	`\w+ tags|.*\.description`,
 	// The control plane acts on them.
-	`certificates snis|partials config\..*|acme config.tos_accepted`,
+	`certificates snis|partials config\..*`,
 	// Only a running data plane decodes them.
 	`(jwt-signer|vault (hcv|aws|gcp|azure|conjur)) .*|openid-connect config.client_jwk\..*`,
 	// The sample asks for what the plugin does anyway, or is the default of another Kong version.

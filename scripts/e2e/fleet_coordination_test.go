@@ -132,7 +132,7 @@ func TestLeaderIssuesCertificatesAndFailsOver(t *testing.T) {
 	n.start()
 	n.awaitReady()
 	b.must("POST", "/plugins", object{"name": "acme", "config": object{
-		"account_email": "a@b.co", "storage": "kong", "api_uri": ca.directory, "domains": []string{"api.test"}, "cert_type": "ecc",
+		"account_email": "a@b.co", "tos_accepted": true, "storage": "kong", "api_uri": ca.directory, "domains": []string{"api.test"}, "cert_type": "ecc",
 		"eab_kid": eabKID, "eab_hmac_key": "{vault://env/acme-hmac}",
 	}}, 201, waitForAll)
 	ca.awaitCertificate(n, "api.test")

@@ -36,7 +36,9 @@ func TestACME(t *testing.T) {
 	c.control.start()
 	c.awaitAdminAPI()
 	second := c.addNode("--lua_ssl_trusted_certificate", ca.root)
-	config := object{"account_email": "a@b.co", "api_uri": ca.directory, "domains": []string{"*.shop.test", "api.test"}, "cert_type": "ecc"}
+	config := object{
+		"account_email": "a@b.co", "tos_accepted": true, "api_uri": ca.directory, "domains": []string{"*.shop.test", "api.test"}, "cert_type": "ecc",
+	}
 	c.must("POST", "/acme", form("host", "api.test"), 404)
 	config["eab_kid"] = eabKID
 	config["eab_hmac_key"] = "{vault://env/acme-hmac}"
@@ -162,11 +164,10 @@ func TestACMERetriesAFirstOrderAfterARestart(t *testing.T) {
 	c.control.start()
 	c.awaitAdminAPI()
 
-	created := c.must("POST", "/plugins", object{"name": "acme", "config": object{
-		"account_email": "a@b.co", "api_uri": ca.directory, "domains": []string{"api.test"}, "cert_type": "ecc",
+	c.must("POST", "/plugins", object{"name": "acme", "config": object{
+		"account_email": "a@b.co", "tos_accepted": true, "api_uri": ca.directory, "domains": []string{"api.test"}, "cert_type": "ecc",
 		"eab_kid": eabKID, "eab_hmac_key": eabKey, "fail_backoff_minutes": 0.5,
 	}}, 201)
-	expectAllWords(t, created.header.Get("X-Sluice-Warning"), "config.tos_accepted", "terms of service")
 	c.control.awaitOutput("cannot get a certificate for a listed name")
 	c.awaitCertificateProblems(`certificate_renewal_failing .*cannot get a certificate for api.test.*404`)
 

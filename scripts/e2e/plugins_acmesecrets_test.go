@@ -63,7 +63,7 @@ func TestAnEditorGetsOnlyTheListedSecretsOfTheControlPlane(t *testing.T) {
 	root := headers{"Kong-Admin-Token", "root"}
 	editor := headers{"Kong-Admin-Token", c.must("POST", "/admin-tokens", object{"name": "ci", "role": "editor"}, 201, root).text("token")}
 	config := object{
-		"account_email": "a@b.co", "api_uri": ca.directory, "domains": []string{"api.test"}, "cert_type": "ecc",
+		"account_email": "a@b.co", "tos_accepted": true, "api_uri": ca.directory, "domains": []string{"api.test"}, "cert_type": "ecc",
 		"eab_kid": eabKID, "eab_hmac_key": "{vault://env/hmac}",
 	}
 	path := "/plugins/" + c.must("POST", "/plugins", object{"name": "acme", "config": config}, 201, editor).text("id")
@@ -116,7 +116,8 @@ func TestAMigrationOrdersNothingAndADiffNamesTheOrders(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "kong.yaml")
 	document := func(domains string) string {
-		text := `{"_format_version": "3.0", "plugins": [{"name": "acme", "config": {"account_email": "a@b.co", "cert_type": "ecc", "api_uri": "` +
+		text := `{"_format_version": "3.0", "plugins": [{"name": "acme", "config": {"account_email": "a@b.co", "tos_accepted": true,
+			"cert_type": "ecc", "api_uri": "` +
 			ca.directory + `", "eab_kid": "` + eabKID + `", "eab_hmac_key": "` + eabKey + `", "domains": [` + domains + `]}}]}`
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

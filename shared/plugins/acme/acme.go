@@ -113,6 +113,7 @@ type config struct {
 	AccountEmail         string         `json:"account_email"`
 	AccountKey           *accountKey    `json:"account_key"`
 	APIURI               string         `json:"api_uri"`
+	TOSAccepted          bool           `json:"tos_accepted"`
 	EABKID               string         `json:"eab_kid"`
 	EABHMACKey           string         `json:"eab_hmac_key"`
 	CertType             string         `json:"cert_type"`

@@ -35,7 +35,7 @@ const (
 func newDNSFleet(t *testing.T, roots *x509.CertPool, public, domains, members string) (*fakeFleet, *pebble) {
 	p := newValidatingPebble(t, public)
 	h := newFakeFleet(t, `{"account_email":"a@b.co","storage":"kong","cert_type":"ecc","fail_backoff_minutes":5,"renew_threshold_days":14,
-		"account_key":{"key_id":"k"},"domains":[`+domains+`],"api_uri":"`+p.URL+wfe.DirectoryPath+`",
+		"tos_accepted":true,"account_key":{"key_id":"k"},"domains":[`+domains+`],"api_uri":"`+p.URL+wfe.DirectoryPath+`",
 		"dns":{"propagation_timeout":120,"propagation_servers":["`+public+`"],`+members+`}}`)
 	h.add("keys", schema.Object{"id": "k", "kid": "k", "jwk": jwk(t, "EC")})
 	h.roots = roots

@@ -35,7 +35,7 @@ var Hints = schema.Hints{
 	},
 	Rules: []schema.Rule{
 		schema.Ignored("storage_config.shm.shm_name").Because("shm means the control plane's store"),
-		schema.Risk("The plugin agrees to the CA's terms of service anyway. Read them, and set it to true.").Unless("tos_accepted"),
+		schema.Risk("A CA with terms of service refuses a new account. Read them, and set it to true.").Unless("tos_accepted"),
 		schema.RefersTo("account_key.key_id", "keys.kid"),
 		schema.RefersTo("account_key.key_set", "key_sets.name"),
 		schema.NeedsStore("its account and certificates, which it must order again").If("storage", "kong", "shm"),

@@ -28,7 +28,8 @@ var (
 // newListingFleet returns a control plane with a data plane, the default storage, and no certificate.
 func newListingFleet(t *testing.T, domains ...any) (*fakeFleet, *pebble) {
 	p := newPebble(t, 90*day)
-	h := newFakeFleet(t, `{"account_email":"a@b.co","storage":"shm","cert_type":"ecc","fail_backoff_minutes":5,"api_uri":"`+p.URL+wfe.DirectoryPath+`"}`)
+	h := newFakeFleet(t, `{"account_email":"a@b.co","storage":"shm","cert_type":"ecc","fail_backoff_minutes":5,
+		"tos_accepted":true,"api_uri":"`+p.URL+wfe.DirectoryPath+`"}`)
 	h.add("keys", schema.Object{"id": "k", "kid": "k", "jwk": jwk(t, "EC")})
 	h.configure("account_key", schema.Object{"key_id": "k"})
 	h.configure("domains", domains)

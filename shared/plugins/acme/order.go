@@ -46,11 +46,10 @@ func (j *job) orderCertificate(ctx context.Context, ca *caClient, host string, k
 	names := j.identifiers(host)
 	idType := "dns"
 	request := x509.CertificateRequest{DNSNames: names}
-	if ip := net.ParseIP(host); ip != nil {
+	if ip := net.ParseIP(host); ip != nil { // Let's Encrypt refuses an address in the common name
 		idType = "ip"
 		request = x509.CertificateRequest{IPAddresses: []net.IP{ip}}
-	}
-	if len(host) <= maxCommonName {
+	} else if len(host) <= maxCommonName {
 		request.Subject = pkix.Name{CommonName: host}
 	}
 
@@ -113,14 +112,37 @@ func (j *job) replacedID(ca *caClient, p *keyPair) string {
 
 // registerAccount registers the account with the CA, or finds the existing one.
 func (j *job) registerAccount(ctx context.Context, ca *caClient) (account acme.Account, err error) {
-	account = acme.Account{Contact: []string{"mailto:" + j.AccountEmail}, TermsOfServiceAgreed: true}
+	account = acme.Account{Contact: []string{"mailto:" + j.AccountEmail}, TermsOfServiceAgreed: j.TOSAccepted}
 	if account.PrivateKey, err = j.loadAccountKey(ctx); err != nil {
 		return account, err
 	}
 	if err := ca.discover(ctx, j.APIURI); err != nil {
 		return account, err
 	}
+	if j.TOSAccepted {
+		return j.createAccount(ctx, ca, account)
+	}
 
+	// An account that exists has agreed already, but a CA may check the agreement before it looks for one.
+	if existing, err := ca.GetAccount(ctx, acme.Account{PrivateKey: account.PrivateKey}); err == nil {
+		return existing, nil
+	}
+	account, err = j.createAccount(ctx, ca, account)
+	if mayLackAgreement(err) {
+		return account, fmt.Errorf("config.tos_accepted is false; read the CA's terms of service, and set it to true: %w", err)
+	}
+	return account, err
+}
+
+// mayLackAgreement reports whether err is how a CA refuses an account that has not agreed to its terms. RFC 8555 names no
+// type for that: Let's Encrypt responds with malformed and status 400, and Pebble with userActionRequired and 403.
+func mayLackAgreement(err error) bool {
+	problem, _ := errors.AsType[acme.Problem](err)
+	return problem.Status == http.StatusBadRequest || problem.Status == http.StatusForbidden
+}
+
+// createAccount sends an account to the CA, which returns the existing one if it knows the key.
+func (j *job) createAccount(ctx context.Context, ca *caClient, account acme.Account) (_ acme.Account, err error) {
 	kid := j.EABKID
 	secret := j.EABHMACKey
 	hasEAB := kid != "" && secret != ""

@@ -46,6 +46,8 @@ type pebble struct {
 	store  *db.MemoryStore
 	orders atomic.Int64
 	faults atomic.Pointer[fault]
+	// observe sees each request first.
+	observe atomic.Pointer[func(*http.Request)]
 }
 
 // fault replaces the responses to the paths with a prefix.
@@ -81,6 +83,9 @@ func startPebble(t *testing.T, lifetimes map[string]time.Duration, resolver stri
 	front := wfe.New(quiet, p.store, validator, signer, []string{"ca.test"}, false, false, 0, 0)
 	handler := front.Handler()
 	p.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if observe := p.observe.Load(); observe != nil {
+			(*observe)(r)
+		}
 		if r.URL.Path == orderPath {
 			p.orders.Add(1)
 		}
@@ -109,7 +114,7 @@ func (p *pebble) suggest(t *testing.T, leaf *x509.Certificate, end time.Time) {
 // newIssuedFleet returns a control plane that has a certificate for a.test from p.
 func newIssuedFleet(t *testing.T, p *pebble) *fakeFleet {
 	h := newFakeFleet(t, `{"account_email":"a@b.co","storage":"kong","cert_type":"ecc","fail_backoff_minutes":5,"renew_threshold_days":14,
-		"account_key":{"key_id":"k"},"domains":["a.test"],"api_uri":"`+p.URL+wfe.DirectoryPath+`"}`)
+		"tos_accepted":true,"account_key":{"key_id":"k"},"domains":["a.test"],"api_uri":"`+p.URL+wfe.DirectoryPath+`"}`)
 	h.add("keys", schema.Object{"id": "k", "kid": "k", "jwk": jwk(t, "EC")})
 	h.roots = x509.NewCertPool()
 	h.roots.AddCert(p.Certificate())

@@ -24,7 +24,7 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 			).Named("account_key").AsOptional().Described("Private key of the ACME account. Generated when unset."),
 			schema.URL().Named("api_uri").Defaults("https://acme-v02.api.letsencrypt.org/directory").
 				Described("ACME directory URL."),
-			schema.Field{Name: "tos_accepted", Type: schema.Boolean, Default: false}.Described("Accept the Let's Encrypt terms of service."),
+			schema.Field{Name: "tos_accepted", Type: schema.Boolean, Default: false}.Described("Agree to the CA's terms of service, as a new account must."),
 			schema.Field{Name: "eab_kid", Type: schema.String, Referenceable: true, Encrypted: true}.
 				Described("Key ID for external account binding (EAB)."),
 			schema.Field{Name: "eab_hmac_key", Type: schema.String, Referenceable: true, Encrypted: true}.
@@ -44,7 +44,7 @@ var pluginSchema = schema.Describe(acmeDescriptions, &schema.Schema{
 				Described("Storage for accounts and certificates. kong and shm both mean the control plane's store."),
 			storageConfig(),
 			schema.Field{Name: "preferred_chain", Type: schema.String}.Described("Name of the preferred root, if the CA offers several chains."),
-			schema.Field{Name: "enable_ipv4_common_name", Type: schema.Boolean, Default: true}.Described("Allow an IPv4 address as the common name."),
+			schema.Field{Name: "enable_ipv4_common_name", Type: schema.Boolean, Default: true}.Described("Allow certificates for IPv4 addresses."),
 			schema.Field{Name: "profile", Type: schema.String}.AsExtra().
 				Described("Certificate profile that the CA offers, such as Let's Encrypt's shortlived. Defaults to the CA's choice."),
 			dnsConfig(),
