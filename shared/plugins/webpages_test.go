@@ -48,6 +48,10 @@ func TestWebPagesReachNoOpenAgentRoute(t *testing.T) {
 			{origin: otherPage, cors: `"origins":["*"]`},
 			{origin: "http://localhost:8000", host: "localhost:8000"},
 			{origin: "http://[::1]:8000", host: "[::1]:8000"},
+			{origin: "http://gateway.home.arpa:8000", host: "gateway.home.arpa:8000"},
+			{origin: "http://gateway.default.service.arpa", host: "gateway.default.service.arpa"},
+			{origin: "http://host.docker.internal", host: "host.docker.internal"},
+			{origin: "http://Gateway.LOCAL", host: "gateway.local"},
 			{origin: "https://site.test", host: "site.test"},
 			{origin: "https://site.test", host: "gateway", site: "same-origin"},
 			{origin: "http://site.test", host: "site.test", hosts: []string{"site.test"}},
@@ -63,6 +67,8 @@ func TestWebPagesReachNoOpenAgentRoute(t *testing.T) {
 			{origin: "http://site.test", host: "site.test", fix: "hosts"},
 			{origin: "http://site.test", host: "site.test", cors: listsPages, fix: "hosts"},
 			{origin: "http://localhost.site.test", host: "localhost.site.test", fix: "hosts"},
+			{origin: "http://home.arpa.site.test", host: "home.arpa.site.test", fix: "hosts"},
+			{origin: "http://a.2.0.192.in-addr.arpa", host: "a.2.0.192.in-addr.arpa", fix: "hosts"},
 			{origin: "http://api.site.test", host: "api.site.test", hosts: []string{"api.*"}, fix: "hosts"},
 		} {
 			p := buildBundled(t, target.plugin, target.config, pdktest.Options{Route: &entity.Route{ID: "r", Paths: []string{"/"}, Hosts: c.hosts}})

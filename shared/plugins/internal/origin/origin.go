@@ -101,5 +101,9 @@ func mayBeRebound(x *pdk.Exchange, host string) bool {
 
 	name := strings.ToLower(pdk.HostName(host))
 	_, err := netip.ParseAddr(strings.Trim(name, "[]"))
-	return err != nil && !strings.HasSuffix("."+name, ".localhost")
+	isPrivate := slices.ContainsFunc(privateDomains, func(domain string) bool { return strings.HasSuffix("."+name, domain) })
+	return err != nil && !isPrivate
 }
+
+// privateDomains are reserved for one machine or network, so no site can register a name in them.
+var privateDomains = []string{".localhost", ".local", ".internal", ".home.arpa", ".service.arpa"}
