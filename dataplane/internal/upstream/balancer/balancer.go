@@ -55,6 +55,7 @@ type Balancer struct {
 	checker      *healthChecker
 	ownsResolver bool // set if Close must also close the resolver
 	cookies      atomic.Pointer[string]
+	cookieUsers  cookieUsers
 
 	mu     sync.Mutex
 	groups map[string]*sharedUpstreamState // by upstream id
@@ -70,6 +71,7 @@ func New(o Options) *Balancer {
 		o.Resolver = systemResolver(o.Logger)
 	}
 	b := &Balancer{o: o, log: o.Logger, ownsResolver: own, groups: map[string]*sharedUpstreamState{}}
+	b.cookieUsers.views = map[cookieKey]map[string]int{}
 	b.checker = newHealthChecker(b)
 	return b
 }

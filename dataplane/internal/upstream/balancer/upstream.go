@@ -29,6 +29,8 @@ type Upstream struct {
 	slowStart time.Duration
 	prober    *prober // nil without checks
 	watches   []*resolver.Watch
+	// suffixedCookie names the sticky-session cookie of a client whose configured one belongs to another upstream.
+	suffixedCookie string
 
 	current atomic.Pointer[pickTable]
 	mu      sync.Mutex // serializes rebuilds of the table
@@ -101,6 +103,10 @@ func (b *Balancer) Upstream(u *entity.Upstream, targets []*entity.Target, marks 
 		view.Targets = append(view.Targets, t)
 	}
 
+	if view.algorithm == stickySessions {
+		view.suffixedCookie = suffixedCookieName(u)
+		b.cookieUsers.add(u, 1)
+	}
 	if view.checks {
 		view.prober = newProber(view, &b.o)
 	}
@@ -136,6 +142,9 @@ func (u *Upstream) onDNSChange(*Target) {
 func (b *Balancer) Drop(view *Upstream) {
 	for _, w := range view.watches {
 		w.Stop()
+	}
+	if view.algorithm == stickySessions {
+		b.cookieUsers.add(view.Entity, -1)
 	}
 	view.group.remove(view)
 	if newest := view.group.newestVersion(); newest != nil {
