@@ -79,9 +79,6 @@ func (r *statusReporter) report(force bool) []byte {
 	if expiring := p.ExpiringVaultCertificates(maxCertificates); len(expiring) > 0 {
 		fields["vault_certificates"] = expiring
 	}
-	if changed := p.ChangedSecrets(); len(changed) > 0 {
-		fields["changed_secrets"] = changed
-	}
 	if shortages := r.shortages(); len(shortages) > 0 {
 		fields["shortages"] = shortages
 	}

@@ -2,21 +2,25 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// Only the data plane can read the secret. The problem follows its rotations.
-func TestProblemOfSecretThatIsNotUTF8(t *testing.T) {
+// Only the data plane can read the secret. It holds back the plugin until the secret is text.
+func TestSecretThatIsNotUTF8IsNotUsed(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	saveText(t, dir+"/raw", "s3cr3t\xff")
 	saveText(t, dir+"/json", "{\"key\":\"s3cr3t\xff\"}")
 
 	c := newCluster(t, 1)
+	up := newEcho(t, "up")
 	c.must("POST", "/vaults", object{"name": "fs", "prefix": "my", "config": object{"prefix": dir, "ttl": 1}}, 201)
-	c.must("POST", "/plugins", object{"name": "session", "config": object{"secret": "{vault://my/raw}"}}, 201)
-	c.must("POST", "/plugins", object{"name": "rate-limiting", "config": object{"hour": 1, "redis": object{"password": "{vault://my/json/key?ttl=1}"}}}, 201)
+	for name, reference := range map[string]string{"raw": "{vault://my/raw}", "json": "{vault://my/json/key}"} {
+		c.addService(name, up.URL, "/"+name)
+		c.must("POST", "/services/"+name+"/plugins", object{"name": "session", "config": object{"secret": reference}}, 201)
+	}
 
 	await := func(references ...string) {
 		t.Helper()
@@ -25,13 +29,10 @@ func TestProblemOfSecretThatIsNotUTF8(t *testing.T) {
 			if strings.Contains(list, "s3cr3t") {
 				t.Fatalf("the problems show the secret: %s", list)
 			}
-			for _, reference := range references {
-				if !strings.Contains(list, "the secret of "+reference) {
-					return fmt.Errorf("the problems are %s, want one about %s", list, reference)
+			for _, reference := range []string{"{vault://my/raw}", "{vault://my/json/key}"} {
+				if want := slices.Contains(references, reference); strings.Contains(list, reference+": it is not UTF-8") != want {
+					return fmt.Errorf("the problems are %s, want one about %s: %t", list, reference, want)
 				}
-			}
-			if got := strings.Count(list, `"check":"changed_secret","severity":"error"`); got != len(references) {
-				return fmt.Errorf("the problems are %s, want %d changed secrets", list, len(references))
 			}
 			return nil
 		}, c.control)
@@ -39,4 +40,5 @@ func TestProblemOfSecretThatIsNotUTF8(t *testing.T) {
 	await("{vault://my/raw}", "{vault://my/json/key}")
 	saveText(t, dir+"/raw", "s3cr3té")
 	await("{vault://my/json/key}")
+	c.nodes[0].awaitStatus("/raw", 200)
 }

@@ -126,7 +126,7 @@ var fsVault = &schema.Schema{
 			Match:       "^/",
 			Description: "Directory of the secrets on each data plane. Defaults to the vault_file_path setting.",
 		},
-		vaultSecondsField("ttl", "Seconds after which a secret is read again. Defaults to 60; 0 turns rotation off."),
+		vaultSecondsField("ttl", "Seconds after which a secret is read again. Unset or 0 means 60."),
 		vaultSecondsField("neg_ttl", "Seconds after which a failed read is tried again. Defaults to 60."),
 		vaultSecondsField("resurrect_ttl", "Seconds for which an expired secret stays in use while it cannot be read. Unset means no limit."),
 		schema.Field{Name: "base64_decode", Type: schema.Boolean, Description: "Whether secrets are decoded from Base64."},

@@ -128,7 +128,7 @@ func remoteVaultConfig(fields []schema.Field, unsupported ...string) schema.Fiel
 		fields = append(fields, vaultStringField(name, "").AsUnsupported().AsExtra())
 	}
 	return schema.PluginConfig(append(fields,
-		vaultSecondsField("ttl", "Seconds after which a secret is read again. Unset or 0 turns rotation off."),
+		vaultSecondsField("ttl", "Seconds after which a secret is read again. Unset or 0 means 60, or longer in a vault with many secrets."),
 		vaultSecondsField("neg_ttl", "Seconds after which a failed read is tried again. Defaults to 5."),
 		vaultSecondsField("resurrect_ttl", "Seconds for which an expired secret stays in use while it cannot be read. Unset means no limit."),
 		schema.Field{Name: "base64_decode", Type: schema.Boolean, Description: "Whether secrets are decoded from Base64."},

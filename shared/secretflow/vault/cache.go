@@ -1,8 +1,11 @@
 package vault
 
 import (
+	"errors"
 	"slices"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/retry"
@@ -48,7 +51,13 @@ type document struct {
 	atStart, transient bool
 	// cacheLimit is how long the vault lets the value be cached, whatever the ttl; zero means no limit.
 	cacheLimit time.Duration
+	// leased means that the read created a dynamic secret.
+	leased bool
+	// spacing is the vault's readSpacing, or zero if it is not remote.
+	spacing time.Duration
 }
+
+func (d *document) isRemote() bool { return d.spacing > 0 }
 
 // load calls read the first time, and returns the same result from then on.
 func (d *document) load(read func() (string, error)) (string, error) {
@@ -70,28 +79,81 @@ type secret struct {
 	// expires is when its value may no longer be used.
 	// A zero time means never.
 	due, expires time.Time
-	used         bool // in use by a configuration since the last Keep
+	// timeless means that neither a ttl nor the vault limits the value's age.
+	timeless bool
+	used     bool // in use by a configuration since the last Keep
+	// lookedUp means that Get has returned the remote secret, and asked that it has since the last successful read.
+	lookedUp, asked bool
 }
 
 func (s *secret) isFresh(now time.Time) bool { return s.due.IsZero() || now.Before(s.due) }
 
-// Get returns a secret from the cache, or reads it from its vault.
-func (v *Vaults) Get(text string) (string, error) { return v.get(text, false) }
+func (s *secret) hasExpired(now time.Time) bool { return !s.expires.IsZero() && !now.Before(s.expires) }
 
-// Use is like Get, but also marks the secret as used by a configuration, so that Run refreshes it.
-func (v *Vaults) Use(text string) (string, error) { return v.get(text, true) }
+// isWanted reports whether Run reads the secret again when it is due.
+func (s *secret) isWanted() bool { return s.used || (s.asked && s.err == nil) }
+
+// Get returns a secret's bytes from the cache, or reads them from its vault.
+func (v *Vaults) Get(text string) (string, error) {
+	value, err := v.get(text, false)
+	if !utf8.ValidString(value) { // it has not passed through JSON
+		return value, err
+	}
+	return onlyText(value, err)
+}
+
+// GetText is like Get, but refuses a secret that is not UTF-8.
+func (v *Vaults) GetText(text string) (string, error) { return onlyText(v.get(text, false)) }
+
+// Use is like GetText, but also marks the secret as used by a configuration, so that Run refreshes it.
+func (v *Vaults) Use(text string) (string, error) { return onlyText(v.get(text, true)) }
+
+var errNotText = errors.New("it is not UTF-8; store it as text, such as hex or Base64")
+
+// onlyText refuses a secret that JSON cannot hold, and one whose bytes JSON has already replaced with U+FFFD.
+func onlyText(value string, err error) (string, error) {
+	if strings.ContainsRune(value, utf8.RuneError) {
+		return "", errNotText
+	}
+	return value, err
+}
 
 func (v *Vaults) get(text string, use bool) (string, error) {
 	now := v.o.Now()
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
+	s := v.secrets[text]
+	if !v.canServeStaleLocked(s, now) {
+		s = v.freshLocked(text, now)
+	}
+
+	if use {
+		s.used = true
+	} else if s.document.isRemote() {
+		s.lookedUp = true
+		s.asked = true
+	}
+	return s.value, s.err
+}
+
+// canServeStaleLocked reports whether a caller can leave the next read to Run, and so not wait for a server that hangs
+// (stale-while-revalidate). s may be nil.
+func (v *Vaults) canServeStaleLocked(s *secret, now time.Time) bool {
+	if s == nil || s.err != nil || s.hasExpired(now) {
+		return false
+	}
+	return v.running.Load() && s.document.isRemote() && s.isWanted()
+}
+
+// freshLocked returns a secret that is not due at now, and reads it if necessary.
+func (v *Vaults) freshLocked(text string, now time.Time) *secret {
 	s := v.secrets[text]
 	for s == nil || !s.isFresh(now) {
 		v.refreshLocked(text)
 		s = v.secrets[text]
 	}
-	s.used = s.used || use
-	return s.value, s.err
+	return s
 }
 
 // refreshLocked reads a reference and the others of its source, or waits for a read of that source that
@@ -167,15 +229,8 @@ type result struct {
 // storeLocked caches a result. After a failure, the previous value stays until it expires.
 func (v *Vaults) storeLocked(text string, d *document, r result) {
 	now := v.o.Now()
-	next := &secret{source: sourceOf(text), document: d, value: r.value, err: r.err, due: now.Add(secondsOrDefault(r.config.TTL, DefaultTTL))}
-	if limit := d.readAt.Add(d.cacheLimit); d.cacheLimit > 0 && limit.Before(next.due) {
-		next.due = now.Add(max(limit.Sub(now), minRefreshInterval)) // a slow read must not be stale at once
-	}
-	if r.err != nil {
-		next.due = now.Add(max(secondsOrDefault(r.config.NegTTL, DefaultNegTTL), retry.PauseAfter(r.err)))
-	} else if r.config.ResurrectTTL != nil {
-		next.expires = next.due.Add(secondsOrDefault(r.config.ResurrectTTL, 0))
-	}
+	next := &secret{source: sourceOf(text), document: d, value: r.value, err: r.err}
+	v.scheduleLocked(next, r, now)
 
 	if r.err == nil {
 		retry.Conceal(text, r.value)
@@ -187,20 +242,18 @@ func (v *Vaults) storeLocked(text string, d *document, r result) {
 	if old == nil {
 		v.evictLocked()
 		v.secrets[text] = next
+		if len(v.references[next.source]) == 0 {
+			v.sourceCounts[next.source.vault]++
+		}
 		v.references[next.source] = append(v.references[next.source], text)
 		return
 	}
 
 	next.used = old.used
+	next.lookedUp = old.lookedUp
 	v.secrets[text] = next
-	oldExpired := !old.expires.IsZero() && !now.Before(old.expires)
-	if r.err != nil && old.err == nil && !oldExpired {
-		next.value = old.value
-		next.err = nil
-		next.expires = old.expires
-		if !old.expires.IsZero() && old.expires.Before(next.due) {
-			next.due = old.expires
-		}
+	if r.err != nil && old.err == nil && !old.hasExpired(now) {
+		v.keepValueLocked(next, old, r, now)
 		v.log.Warn("failed to refresh secret; keeping the previous value", "reference", text, "error", r.err)
 	}
 
@@ -235,5 +288,9 @@ func (v *Vaults) dropLocked(text string) {
 	v.references[from] = slices.DeleteFunc(v.references[from], func(t string) bool { return t == text })
 	if len(v.references[from]) == 0 {
 		delete(v.references, from)
+		v.sourceCounts[from.vault]--
+	}
+	if v.sourceCounts[from.vault] == 0 {
+		delete(v.sourceCounts, from.vault)
 	}
 }

@@ -8,3 +8,6 @@ func SetServiceAccountToken(t *testing.T, path string) {
 	serviceAccountToken = path
 	t.Cleanup(func() { serviceAccountToken = old })
 }
+
+// RefreshExpired does the work of Run at one moment.
+func (v *Vaults) RefreshExpired() { v.refreshExpiredSecrets() }

@@ -67,6 +67,8 @@ type hcv struct {
 	hasLeases bool
 	// cacheLimit is how long the result of the last read may be cached; zero means no limit.
 	cacheLimit time.Duration
+	// leased is set if the last read created a dynamic secret.
+	leased bool
 }
 
 func newHCV(v *Vaults, config []byte) (backend, error) {
@@ -135,6 +137,7 @@ func (h *hcv) read(ctx context.Context, r schema.Reference, config []byte) (stri
 	if secret != nil {
 		fields = secret.Data
 		h.cacheLimit = h.refreshAfter(secret)
+		h.leased = secret.LeaseID != ""
 	}
 	if engine.KV == "v2" {
 		fields, _ = fields["data"].(map[string]any)

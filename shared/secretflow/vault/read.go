@@ -6,18 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
-
-func secondsOrDefault(s *float64, fallback time.Duration) time.Duration {
-	if s == nil || *s <= 0 {
-		return fallback
-	}
-	return max(time.Duration(min(*s, noRotation)*float64(time.Second)), time.Millisecond)
-}
 
 // read reads a secret from the vault that the reference names, or takes it from d if d is loaded.
 func (v *Vaults) read(text string, d *document) (value string, c entity.VaultConfig, err error) {
@@ -69,9 +61,6 @@ func (v *Vaults) read(text string, d *document) (value string, c entity.VaultCon
 	case kind == "fs":
 		if _, set := r.Options["prefix"]; set { // it would open any directory of the node
 			return "", c, errors.New(`a reference cannot set "prefix"`)
-		}
-		if c.TTL != nil && *c.TTL == 0 {
-			c.TTL = new(noRotation)
 		}
 		value, key, err = v.readFileSecret(c.Prefix, r, d)
 	case isRemote(kind):

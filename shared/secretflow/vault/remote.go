@@ -19,11 +19,6 @@ import (
 const (
 	// remoteTimeout bounds one read, including the login.
 	remoteTimeout = 5 * time.Second
-	// remoteNegTTL is the default neg_ttl of remote vaults, in seconds.
-	remoteNegTTL = 5.0
-	// noRotation is the ttl, in seconds, of remote vaults that do not set one. It is so long that
-	// secrets are never refreshed.
-	noRotation = 1e9
 	// maxRemotes is the number of cached clients at which those that no vault uses are dropped.
 	maxRemotes = 256
 )
@@ -66,6 +61,10 @@ func isRemote(kind string) bool { return remoteKinds[kind] != nil }
 // readRemote reads a secret from the server of the vault entity e. If e is nil, it uses the server in
 // the node's settings. It fills c with the vault's TTLs.
 func (v *Vaults) readRemote(kind string, e *entity.Vault, r schema.Reference, c *entity.VaultConfig, d *document) (string, error) {
+	if !d.loaded {
+		d.spacing = readSpacing(kind)
+	}
+
 	config, err := v.completeConfig(kind, e, r.Options)
 	if err == nil {
 		err = json.Unmarshal(config, c)
@@ -74,16 +73,9 @@ func (v *Vaults) readRemote(kind string, e *entity.Vault, r schema.Reference, c 
 		return "", fmt.Errorf("vault %s: %w", r.Vault, err)
 	}
 
-	if c.TTL == nil || *c.TTL == 0 {
-		c.TTL = new(noRotation)
-	}
-	if c.NegTTL == nil || *c.NegTTL == 0 {
-		c.NegTTL = new(remoteNegTTL)
-	}
-
 	return d.load(func() (string, error) {
 		value, err := v.fetch(kind, config, r, d)
-		v.reportHealth(r.Vault, d, err, secondsOrDefault(c.NegTTL, 0))
+		v.reportHealth(r.Vault, d, err, secondsOrDefault(c.NegTTL, remoteNegTTL))
 		return value, err
 	})
 }
@@ -113,6 +105,7 @@ func (v *Vaults) fetch(kind string, config []byte, r schema.Reference, d *docume
 	d.transient = isTransient(err)
 	if h, ok := server.backend.(*hcv); ok && err == nil {
 		d.cacheLimit = h.cacheLimit
+		d.leased = h.leased
 	}
 
 	netErr, ok := errors.AsType[net.Error](err)
@@ -244,7 +237,7 @@ func (v *Vaults) resolveLocal(reference string) (string, error) {
 		return "", fmt.Errorf("%s: the config of a vault can refer only to env and file vaults", reference)
 	}
 	value, _, err := v.read(reference, new(document))
-	if err != nil {
+	if value, err = onlyText(value, err); err != nil {
 		return "", fmt.Errorf("%s: %w", reference, err)
 	}
 	return value, nil

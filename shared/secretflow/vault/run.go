@@ -18,6 +18,9 @@ const scanPauseFactor = 10
 // Run refreshes the secrets that configurations use as they expire, until ctx is done. It calls changed
 // with the references whose value changed. It also renews the tokens of remote vaults.
 func (v *Vaults) Run(ctx context.Context, changed func(ctx context.Context, references map[string]bool)) error {
+	v.running.Store(true)
+	defer v.running.Store(false)
+
 	var renewal sync.WaitGroup
 	defer renewal.Wait()
 	renewal.Go(func() { v.renewLogins(ctx) })
@@ -48,19 +51,21 @@ func (v *Vaults) refreshExpiredSecrets() map[string]bool {
 	v.mu.Lock()
 	var due []string
 	for text, s := range v.secrets {
-		if s.isFresh(now) {
-			continue
-		}
-		if s.used {
+		switch {
+		case s.isFresh(now):
+		case s.isWanted():
 			due = append(due, text)
-		} else {
-			v.dropLocked(text) // no configuration uses it
+		case s.lookedUp && s.err == nil: // the next Get reads it, and needs the value if the vault is down by then
+		default:
+			v.dropLocked(text)
 		}
 	}
 	v.mu.Unlock()
 
 	for _, text := range due {
-		_, _ = v.get(text, false) // the result is cached, and a failure is logged
+		v.mu.Lock()
+		v.freshLocked(text, v.o.Now()) // the result is cached, and a failure is logged
+		v.mu.Unlock()
 	}
 
 	v.mu.Lock()
@@ -81,7 +86,8 @@ func (v *Vaults) untilNextDue() time.Duration {
 	}
 	wait := time.Hour
 	for _, s := range v.secrets {
-		if !s.due.IsZero() {
+		isIdle := s.lookedUp && s.err == nil && !s.isWanted() && !s.isFresh(now)
+		if !s.due.IsZero() && !isIdle {
 			wait = min(wait, s.due.Sub(now))
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -62,6 +63,8 @@ type Options struct {
 type Vaults struct {
 	o   Options
 	log hclog.Logger
+	// running is set while Run runs.
+	running atomic.Bool
 
 	mu       sync.Mutex
 	entities map[string]*entity.Vault // by prefix
@@ -69,6 +72,8 @@ type Vaults struct {
 	kept     int                      // the number of secrets after the last eviction
 	// references lists the keys of secrets by their source.
 	references map[source][]string
+	// sourceCounts is the number of keys in references, by vault prefix.
+	sourceCounts map[string]int
 	// reading has a channel for each source that is being read, which is closed afterwards.
 	reading map[source]chan struct{}
 	remotes map[string]*remoteBackend // by identity
@@ -110,18 +115,19 @@ func New(o Options) *Vaults {
 	}
 
 	return &Vaults{
-		o:          o,
-		log:        o.Logger,
-		entities:   map[string]*entity.Vault{},
-		secrets:    map[string]*secret{},
-		references: map[source][]string{},
-		reading:    map[source]chan struct{}{},
-		remotes:    map[string]*remoteBackend{},
-		current:    map[string]*remoteBackend{},
-		health:     map[string]*retry.Health{},
-		rotated:    map[string]bool{},
-		awaited:    map[string]bool{},
-		wake:       make(chan struct{}, 1),
+		o:            o,
+		log:          o.Logger,
+		entities:     map[string]*entity.Vault{},
+		secrets:      map[string]*secret{},
+		references:   map[source][]string{},
+		sourceCounts: map[string]int{},
+		reading:      map[source]chan struct{}{},
+		remotes:      map[string]*remoteBackend{},
+		current:      map[string]*remoteBackend{},
+		health:       map[string]*retry.Health{},
+		rotated:      map[string]bool{},
+		awaited:      map[string]bool{},
+		wake:         make(chan struct{}, 1),
 	}
 }
 
@@ -159,6 +165,7 @@ func (v *Vaults) Configure(entities map[string]*entity.Vault) (changed map[strin
 			}
 		}
 		v.pruneHealthLocked()
+		v.wakeRun()
 	}
 	return changed
 }

@@ -31,7 +31,6 @@ func (q *search) checkFleet(nodes []*nodelist.NodeInfo, members []cluster.Member
 	q.found = append(q.found, mergeNodes(found)...)
 	q.found = append(q.found, memberTLSProblems(members)...)
 	q.checkVaultCertificates(connected)
-	q.checkChangedSecrets(connected)
 	q.checkHandshakes(nodes, members)
 	q.checkTargets(connected)
 	q.checkUnresponsiveTargets(connected)

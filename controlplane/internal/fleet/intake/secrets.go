@@ -57,7 +57,7 @@ func (h pluginFleet) readSecret(ctx context.Context, reference string, remote bo
 		return "", errRemoteVault
 	}
 
-	value, err := vaults.Get(reference) //nolint:contextcheck // callers share a fetch, which has its own timeout
+	value, err := vaults.GetText(reference) //nolint:contextcheck // callers share a fetch, which has its own timeout
 	if err == nil && value == "" {
 		return "", errEmptySecret
 	}

@@ -115,7 +115,6 @@ func (n *Node) mergeReport(r *nodereport.Report) {
 	n.report.LimitedProxies = r.LimitedProxies
 	n.report.SSLCertExpiry = r.SSLCertExpiry
 	n.report.VaultCertificates = r.VaultCertificates
-	n.report.ChangedSecrets = r.ChangedSecrets
 	n.report.TLSSettings = r.TLSSettings
 
 	for _, t := range r.TLSSettings {

@@ -38,8 +38,6 @@ type Report struct {
 	TLSSettings []tlssource.Status `json:"tls_settings,omitempty"`
 	// VaultCertificates lists the invalid and expiring certificates that refer to a vault. Setting is the entity's ID.
 	VaultCertificates []tlssource.Status `json:"vault_certificates,omitempty"`
-	// ChangedSecrets lists the vault references whose secrets are not UTF-8. Older nodes do not say.
-	ChangedSecrets []ChangedSecret `json:"changed_secrets,omitempty"`
 	// SSLCertExpiry is when the first certificate of ssl_cert expires, in Unix seconds, or 0.
 	SSLCertExpiry int64 `json:"ssl_cert_expiry,omitempty"`
 	// CacheError is why the node's configuration would not survive a restart, or "".
@@ -53,16 +51,6 @@ type Report struct {
 	OutageSharesSince int64 `json:"outage_shares_since,omitempty"`
 	// TracingOff means that the node records no spans. Older nodes do not say.
 	TracingOff bool `json:"tracing_off,omitempty"`
-}
-
-// maxChangedSecrets bounds Report.ChangedSecrets.
-const maxChangedSecrets = 100
-
-// ChangedSecret is a vault reference, and the entity that has it.
-type ChangedSecret struct {
-	Kind      string `json:"kind"`
-	ID        string `json:"id"`
-	Reference string `json:"reference"`
 }
 
 // SharedRedis is a server, named as in Dependencies, with its maxmemory-policy.
@@ -220,14 +208,6 @@ func Parse(b []byte) (r Report) {
 	r.TLSSettings = truncateStatuses(r.TLSSettings, maxTLSSettings)
 	r.VaultCertificates = truncateStatuses(r.VaultCertificates, maxCertificates)
 
-	r.ChangedSecrets = slices.Clone(r.ChangedSecrets[:min(len(r.ChangedSecrets), maxChangedSecrets)])
-	for i := range r.ChangedSecrets {
-		c := &r.ChangedSecrets[i]
-		for _, s := range []*string{&c.Kind, &c.ID, &c.Reference} {
-			*s = strings.ToValidUTF8((*s)[:min(len(*s), maxDetail)], "")
-		}
-	}
-
 	out := r.Balancer
 	if out == nil {
 		return r
@@ -275,10 +255,6 @@ func (f *Report) Size() (size int) {
 
 	for _, c := range f.VaultCertificates {
 		size += 100 + len(c.Setting) + len(c.Subject) + len(c.Error)
-	}
-
-	for _, c := range f.ChangedSecrets {
-		size += 50 + len(c.Kind) + len(c.ID) + len(c.Reference)
 	}
 
 	if f.Balancer == nil {

@@ -248,7 +248,6 @@ func (n *buildState) build(u config.Update) *Plan {
 	p.Source = u.Source
 	n.recordUnsupported(p, u.Changes)
 	p.withSecrets = n.allWithSecrets()
-	p.changedSecrets = listChangedSecrets(p.withSecrets)
 	n.buildCertificates(p)
 	n.buildWorkspaces(p)
 	n.buildGroups(p)

@@ -56,10 +56,8 @@ type Plan struct {
 	services    cow.Map[*Service]
 	upstreams   cow.Map[*balancer.Upstream]      // by name
 	withSecrets map[string]*entityWithReferences // by kind/id
-	// changedSecrets is derived from withSecrets.
-	changedSecrets []ChangedSecret
-	keyPairs       cow.Map[*keyPairs]    // by certificate id
-	serverNames    cow.Map[[]serverName] // by lower-case name
+	keyPairs    cow.Map[*keyPairs]               // by certificate id
+	serverNames cow.Map[[]serverName]            // by lower-case name
 	// ports holds the listeners by open port. hasClosedPorts is set if another could not be opened.
 	ports          map[uint16]*Port
 	hasClosedPorts bool

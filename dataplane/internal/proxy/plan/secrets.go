@@ -19,7 +19,7 @@ import (
 // Secrets finds secrets by reference, such as {vault://env/name}. It is safe for
 // concurrent use.
 type Secrets interface {
-	// Use returns a secret, from memory or from its vault.
+	// Use returns a secret, from memory or from its vault. It refuses one that is not UTF-8, because entities are JSON.
 	Use(reference string) (string, error)
 	// Configure sets the vault entities, by prefix, and returns the prefixes whose vault changed.
 	Configure(vaults map[string]*entity.Vault) (changed map[string]bool)
@@ -38,8 +38,6 @@ type entityWithReferences struct {
 	missing []string
 	// values are the secrets, which must not appear in the reason for holding the entity back.
 	values []string
-	// changed lists the references whose secrets are not UTF-8.
-	changed []string
 }
 
 // unresolvedFailure returns a failure if any of the entity's references is unresolved, and nil otherwise. s
@@ -125,7 +123,6 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 			return ""
 		}
 		s.values = append(s.values, value)
-		s.noteIfChanged(reference, value)
 		return value
 	})
 	if len(s.references) == 0 {
