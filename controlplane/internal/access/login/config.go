@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -78,13 +79,13 @@ func (m *mapping) matcher(name string) func(*access.User) bool {
 // configure applies both settings. key encrypts the state of OpenID Connect logins.
 func (s *Service) configure(key string) error {
 	auth, err := schema.DecodeObject([]byte(cmp.Or(s.o.AuthConfig, "{}")))
-	if err != nil {
-		return errors.New("admin_gui_auth_conf: expected a JSON object") // the parser's error may quote a secret
+	if err != nil || !utf8.ValidString(s.o.AuthConfig) { // the parser replaces other bytes, also in a secret
+		return errors.New("admin_gui_auth_conf: expected a JSON object in UTF-8") // the parser's error may quote a secret
 	}
 
 	sessions, err := schema.DecodeObject([]byte(cmp.Or(s.o.SessionConfig, "{}")))
-	if err != nil {
-		return errors.New("admin_gui_session_conf: expected a JSON object")
+	if err != nil || !utf8.ValidString(s.o.SessionConfig) {
+		return errors.New("admin_gui_session_conf: expected a JSON object in UTF-8")
 	}
 
 	// With openid-connect, Kong takes the session's fields from admin_gui_auth_conf.
