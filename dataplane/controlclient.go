@@ -127,7 +127,6 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 			leases:       d.leases,
 			sharedRedis:  &d.sharedRedis,
 			countryFault: d.countryFault,
-			tracingOff:   parseInstrumentations(d.s.List("tracing_instrumentations")) == 0,
 		}).report,
 		Logger: d.log.Named("controlclient"),
 	}

@@ -118,6 +118,7 @@ func (d *DataPlane) openProxy(lb *balancer.Balancer) error {
 		TrustProxiedHeaders: trustsProxiedHeaders(d.s),
 		Countries:           d.openCountries(),
 		Tracing:             parseInstrumentations(d.s.List("tracing_instrumentations")),
+		TraceOnDemand:       !d.s.IsSet("tracing_instrumentations"),
 		TraceRate:           d.s.Share("tracing_sampling_rate"),
 		Headers:             parseHeadersSetting(d.s.List("headers")),
 		UpstreamID:          slices.Contains(d.s.List("headers_upstream"), "X-Kong-Request-Id"),

@@ -57,8 +57,6 @@ type statusReporter struct {
 	countryFault func() (fault string, stale bool)
 	// noCountries means that geoip_database is not set.
 	noCountries bool
-	// tracingOff means that tracing_instrumentations selects no spans.
-	tracingOff bool
 	// cacheDir is the directory of the disk cache.
 	cacheDir  string
 	last      []byte
@@ -84,9 +82,6 @@ func (r *statusReporter) report(force bool) []byte {
 	}
 	if r.draining != nil && r.draining() {
 		fields["draining"] = true
-	}
-	if r.tracingOff {
-		fields["tracing_off"] = true
 	}
 	if r.cacheError != nil {
 		fields["cache_error"] = r.cacheError()

@@ -19,7 +19,7 @@ func TestObservability(t *testing.T) {
 	t.Parallel()
 	logs, traces := newCollector(t), newCollector(t)
 	c := newCluster(t, 0)
-	n := c.addNode("--tracing_instrumentations", "all", "--tracing_sampling_rate", "1")
+	n := c.addNode()
 	up := newEcho(t, "up")
 	c.addService("seen", up.URL, "/seen")
 	c.must("POST", "/upstreams", form("name", "pool"), 201)

@@ -61,6 +61,9 @@ func TestConfigurationMatchesKong(t *testing.T) {
 		for _, key := range []string{"admin_ssl_cert_key", "cluster_cert_key", "ssl_cert_key"} {
 			delete(root.Configuration, key) // Kong generates these at startup
 		}
+		for _, key := range []string{"tracing_instrumentations", "tracing_sampling_rate"} {
+			delete(root.Configuration, key) // with Kong's defaults, the opentelemetry plugin exports nothing
+		}
 
 		compared := 0
 		for key, want := range root.Configuration {

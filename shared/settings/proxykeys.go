@@ -308,12 +308,12 @@ var proxyKeys = []Key{
 	{
 		Name:        "tracing_instrumentations",
 		Kind:        List,
-		Default:     "off",
+		Default:     "all",
 		Planes:      DataPlane,
 		OneOf:       instruments,
-		Description: "Instrumentations that create spans for tracing plugins: all, off, or a list.",
+		Description: "Instrumentations that create spans: all, off, or a list. Unless this is set, only the requests of the opentelemetry plugin have spans.",
 	},
-	{Name: "tracing_sampling_rate", Kind: Share, Default: "0.01", Planes: DataPlane, Description: "Fraction of traces to sample, from 0 to 1."},
+	{Name: "tracing_sampling_rate", Kind: Share, Default: "1", Planes: DataPlane, Description: "Fraction of traces to sample, from 0 to 1."},
 	{
 		Name:        "nginx_events_worker_connections",
 		Kind:        String,

@@ -123,7 +123,7 @@ func (g *loggingGateway) addExporters(t *testing.T) {
 
 	rules := flow.Rules{Plugins: plugins.Bundled().Set, Schema: g.kinds.ByKind("plugins").Schema}
 	for _, p := range plugins.All {
-		exports := rules.AccessOf(schema.Object{"name": p.Name}) == flow.Logs || p.Traits.Spans != ""
+		exports := rules.AccessOf(schema.Object{"name": p.Name}) == flow.Logs || p.Traits.ExportsSpans
 		if exports && configs[p.Name] == "" && p.Name != "syslog" { // which would write to the host's socket
 			t.Errorf("%s logs or traces requests, and needs a collector here", p.Name)
 		}

@@ -44,10 +44,11 @@ type Options struct {
 	Countries pdk.Countries
 	// Ports maps listener ports to the ports that clients connect to. Unlisted ports map to themselves.
 	Ports map[uint16]uint16
-	// Tracing selects the instrumentations enabled for all requests. TraceRate is the fraction of
-	// traces to sample.
+	// Tracing selects the instrumentations. TraceRate is the fraction of traces to sample.
 	Tracing   pdk.Instrument
 	TraceRate float64
+	// TraceOnDemand limits Tracing to the requests whose spans a plugin exports.
+	TraceOnDemand bool
 	// Headers selects the headers that the gateway adds to responses.
 	Headers    headers.Enabled
 	UpstreamID bool // send X-Kong-Request-Id to the upstream

@@ -20,6 +20,9 @@ func (p *Proxy) routeRequest(rc *requestContext, x *pdk.Exchange) {
 	found := p.matchRoute(rc, x)
 	rc.timing.EndStep()
 	rc.endSpan(span, !found)
+	if found && rc.route.Chain.ExportsSpans {
+		rc.beginTrace()
+	}
 	if rc.hops.IsLoop(rc.route) {
 		rc.refuseLoop(x)
 	}

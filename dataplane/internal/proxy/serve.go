@@ -83,8 +83,8 @@ func (p *Proxy) prepareForPlugins(rc *requestContext, x *pdk.Exchange, r Respond
 	if p.o.RequestDebug {
 		rc.timing = timing.Start(x, p.o.DebugToken)
 	}
-	if p.o.Tracing != 0 {
-		x.Trace.Begin(p.o.Tracing, p.o.TraceRate, x.Start)
+	if !p.o.TraceOnDemand || rc.plan.Global.ExportsSpans {
+		rc.beginTrace()
 	}
 	if rc.hops.IsLoop(rc.route) {
 		rc.refuseLoop(x)

@@ -7,6 +7,13 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
+// beginTrace starts the request's trace, unless it has one or tracing is off.
+func (rc *requestContext) beginTrace() {
+	if o := &rc.p.o; o.Tracing != 0 && rc.x.Trace.On == 0 {
+		rc.x.Trace.Begin(o.Tracing, o.TraceRate, rc.x.Start)
+	}
+}
+
 // runTracedPhase is runPhase with request timing and a trace span, where those are enabled.
 func (rc *requestContext) runTracedPhase(instrument pdk.Instrument, name string, i *plan.Instance, phase func(*pdk.Exchange) error) (ok bool) {
 	if rc.timing != nil {

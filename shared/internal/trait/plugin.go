@@ -64,8 +64,8 @@ type Plugin struct {
 	// CountsFailedLogins reports whether a plugin entity is meant to limit the requests that authentication refuses.
 	CountsFailedLogins func(plugin schema.Object) bool
 
-	// Spans is the path of the field that makes a config export the node's spans, or "".
-	Spans string
+	// ExportsSpans means that the log phase exports the node's spans. A config without that phase needs none.
+	ExportsSpans bool
 
 	// Anonymous is the path of the field that names the consumer to use when authentication fails, or "".
 	Anonymous string

@@ -7,7 +7,7 @@ import (
 
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
-	Summary:  "Exports traces over OTLP and propagates the trace context. Spans need the setting tracing_instrumentations, which is off by default.",
+	Summary:  "Exports traces over OTLP and propagates the trace context.",
 	Category: layout.MetricsAndTracing,
 	First:    layout.Paths("traces_endpoint logs_endpoint sampling_rate headers resource_attributes"),
 	Groups:   []schema.FieldGroup{layout.Group("Timeouts", "*_timeout")},

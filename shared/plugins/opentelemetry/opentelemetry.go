@@ -1,6 +1,6 @@
 // Package opentelemetry implements the opentelemetry plugin. It propagates trace context from clients
 // to upstreams and exports the spans of sampled requests as OTLP over HTTP or gRPC. The
-// tracing_instrumentations setting selects the spans; without any, the plugin only propagates context.
+// tracing_instrumentations setting selects the spans; with off, the plugin only propagates context.
 // With logs_endpoint it also exports the node's log.
 package opentelemetry
 
@@ -30,7 +30,7 @@ var Plugin = &pdk.Plugin{
 	Traits: trait.Plugin{
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
-		Spans:        "config.traces_endpoint",
+		ExportsSpans: true,
 		Denials:      denial.Declare(denial.List{Field: "config.propagation.clear", Removes: true, IgnoresCase: true}),
 	},
 }

@@ -38,7 +38,6 @@ func (q *search) checkFleet(nodes []*nodelist.NodeInfo, members []cluster.Member
 	q.checkDependencies(connected, members)
 	q.found = append(q.found, sharedRedisProblems(connected)...)
 	q.checkSharedLimits(connected)
-	q.checkTracing(connected)
 }
 
 // nodeProblems returns the problems of a connected node.

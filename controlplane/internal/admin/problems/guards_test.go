@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodereport"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 )
@@ -124,22 +122,6 @@ func TestEveryLoginWithAnAnonymousConsumerCanOpenARoute(t *testing.T) {
 		}
 		if got := idsWith(drafted(t, c, entities), "open_authentication"); !slices.Equal(got, []string{"login"}) {
 			t.Errorf("%s: got the problem for %v, want it for the login; declare Traits.Anonymous", p.Name, got)
-		}
-	}
-}
-
-func TestTracingIsOffOnlyForExportersOfSpans(t *testing.T) {
-	t.Parallel()
-	for report, want := range map[string][]string{`{"tracing_off":true}`: {"spans"}, `{}`: nil} {
-		c := newChecker(t, &nodelist.NodeInfo{State: nodelist.Applied, Report: nodereport.Parse([]byte(report))})
-		put(t, c,
-			`plugins spans {"name":"opentelemetry","config":{"traces_endpoint":"http://h"}}`,
-			`plugins logs {"name":"opentelemetry","config":{"logs_endpoint":"http://h"}}`,
-			`plugins disabled {"name":"opentelemetry","enabled":false,"config":{"traces_endpoint":"http://h"}}`,
-			`plugins zipkin {"name":"zipkin","config":{"http_endpoint":"http://h"}}`)
-		found := list(t, c).Problems
-		if got := idsWith(found, "tracing_off"); !slices.Equal(got, want) {
-			t.Errorf("with the report %s: got the problem for %v, want %v", report, got, want)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func (x *index) add(s *summary) {
 		return
 	}
 	mayBeFaulty := len(s.findings) > 0 || len(s.references) > 0 || s.mayBeReserved ||
-		s.validity != nil || s.needsConsumer || s.withoutOptions != nil || s.exportsSpans
+		s.validity != nil || s.needsConsumer || s.withoutOptions != nil
 	dependsOnOthers := s.readsConsumer || s.namesRouteAndService() || len(s.requestLiterals) > 0 || len(s.selections) > 0 || s.countsFailedLogins
 	affectsOthers := len(s.groups) > 0 || s.disabled
 	if !mayBeFaulty && !dependsOnOthers && !affectsOthers {

@@ -49,8 +49,6 @@ type Report struct {
 	NoGeoIP bool `json:"no_geoip,omitempty"`
 	// OutageSharesSince is when the node's cluster limits began to use outage shares, in Unix seconds, or 0.
 	OutageSharesSince int64 `json:"outage_shares_since,omitempty"`
-	// TracingOff means that the node records no spans. Older nodes do not say.
-	TracingOff bool `json:"tracing_off,omitempty"`
 }
 
 // SharedRedis is a server, named as in Dependencies, with its maxmemory-policy.

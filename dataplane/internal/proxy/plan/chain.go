@@ -141,6 +141,11 @@ func (s *Step) forConsumer(p *Plan, consumer *entity.Consumer, groups []*entity.
 
 func (s *Step) dependsOnConsumer() bool { return len(s.overrides) > 0 }
 
+// mayLog reports whether a config of the step may have a log phase.
+func (s *Step) mayLog() bool {
+	return s.dependsOnConsumer() || (s.Base != nil && s.Base.Phases.Log != nil)
+}
+
 // Chain lists the plugins of a route in execution order. The zero value is an empty chain.
 type Chain struct {
 	Steps []Step
@@ -152,6 +157,8 @@ type Chain struct {
 	Ordered bool
 	// Cached is set if a step is a cache or may call a route that has one, for any consumer.
 	Cached bool
+	// ExportsSpans is set if a step may export the request's spans, for any consumer.
+	ExportsSpans bool
 	// Rules is nil unless the route has backends, mirrors, filters or timeouts.
 	Rules *Rules
 	// cycle describes the circular ordering that left the steps in priority order, or is "".
@@ -265,6 +272,7 @@ func resolveChain(list []*scopeIndex, route, service string) *Chain {
 		if st, ok := s.step(route, service); ok {
 			c.Steps = append(c.Steps, st)
 			c.Cached = c.Cached || s.plugin.Caches || s.plugin.CallsRoutes
+			c.ExportsSpans = c.ExportsSpans || (s.plugin.Traits.ExportsSpans && st.mayLog())
 		}
 	}
 	c.applyOrdering()
