@@ -17,8 +17,6 @@ const (
 	bypassedGuard       check = "bypassed_guard"
 	replacedDenial      check = "replaced_denial"
 	falseCondition      check = "false_condition"
-	changedSecret       check = "changed_secret"
-	tracingOff          check = "tracing_off"
 	literalReference    check = "literal_vault_reference"
 	duplicateRoute      check = "duplicate_route"
 	literalPath         check = "literal_path"
@@ -35,7 +33,6 @@ const (
 	overriddenPlugin    check = "overridden_plugin"
 	oddName             check = "odd_name"
 	cannotEnable        check = "cannot_enable"
-	startUndoesWrites   check = "start_undoes_writes"
 	fileNotLoaded       check = "file_not_loaded"
 	routeCollision      check = "route_collision"
 	failingService      check = "failing_service"
@@ -133,8 +130,6 @@ var checks = map[check]struct {
 		"Configs are not merged, so repeat those entries in the more specific one. If this is intended, tag that one allow-replaced_denial.",
 	},
 	falseCondition:   {advice, Warning, "Comparison never matches", "Correct the comparison."},
-	changedSecret:    {advice, Error, "Secret changed", "Store the secret as UTF-8 text, such as hex or base64."},
-	tracingOff:       {advice, Warning, "Tracing is off", "Set tracing_instrumentations = all on the data planes, and restart them."},
 	literalReference: {advice, Error, "Unresolved secret", ""},
 	duplicateRoute:   {advice, Warning, "Duplicate route", "Delete one of them, or change its conditions."},
 	literalPath: {
@@ -162,16 +157,10 @@ var checks = map[check]struct {
 	luaUnsupported:   {advice, Warning, "Unsupported Lua function", "Rewrite the code without it."},
 	oddName:          {advice, Warning, "Odd name", "Correct the name wherever it is used."},
 	cannotEnable:     {advice, Warning, "Plugin cannot be enabled", "Change that or delete the plugin. The response to enabling it has the reason."},
-	startUndoesWrites: {
-		advice,
-		Warning,
-		"A start undoes writes",
-		"Set database = postgres to keep writes and ignore the file, or database = off to refuse writes.",
-	},
-	fileNotLoaded:   {fault, Warning, "Edited file not loaded", "Correct the file before the next start. See the errors in the log, or with: sluice reload"},
-	routeCollision:  {advice, Warning, "Route collision", "Change the hosts or paths, or tag the route that loses requests allow-overlap."},
-	failingService:  {symptom, Warning, "Failing service", "See the reasons with: sluice requests --status 5xx"},
-	refusingService: {symptom, Warning, "Requests refused", "See the reasons with: sluice requests --status 4xx"},
+	fileNotLoaded:    {fault, Warning, "Edited file not loaded", "Correct the file before the next start. See the errors in the log, or with: sluice reload"},
+	routeCollision:   {advice, Warning, "Route collision", "Change the hosts or paths, or tag the route that loses requests allow-overlap."},
+	failingService:   {symptom, Warning, "Failing service", "See the reasons with: sluice requests --status 5xx"},
+	refusingService:  {symptom, Warning, "Requests refused", "See the reasons with: sluice requests --status 4xx"},
 	abortedRequests: {
 		symptom, Warning, "Clients give up",
 		"Check whether the upstream is slow or unreachable. See the requests with: sluice requests --outcome aborted",

@@ -41,7 +41,6 @@ type summary struct {
 	needsPreflight bool
 	// guard is nil except for an enforced plugin that is not optional.
 	guard          *guard
-	exportsSpans   bool
 	needsCountries bool
 	// public is set for a route or plugin that has the tag to allow openAuthentication.
 	public bool
@@ -179,7 +178,6 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		s.inspectPlugin(o, c.o.Plugins.ByName(text(o, "name")))
 		s.inspectGuard(o, c.o.Plugins)
 		s.inspectDenials(o, c.o.Plugins.Declared(text(o, "name")))
-		s.inspectTracing(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectCountries(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectNodeFile(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectTenancy(flow.Rules{Plugins: c.o.Plugins, Schema: def.Schema}, o, c.o.EnforceRBAC)
