@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -169,6 +170,9 @@ func TestSecretIsUsedAsItIsOrNotAtAll(t *testing.T) {
 		check(r.Use, c.text)
 	}
 
-	configureHCV(r.Vaults, fields{"token": "{vault://env/raw}", "port": 9})
+	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the vault got a changed token") }))
+	defer server.Close()
+	port := server.Listener.Addr().(*net.TCPAddr).Port
+	configureHCV(r.Vaults, fields{"token": "{vault://env/raw}", "port": port})
 	r.expect(t, "{vault://kv/a/b}", "error: not UTF-8")
 }
