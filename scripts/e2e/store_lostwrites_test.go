@@ -71,7 +71,7 @@ func TestLostDeletionOfAConsumerIsRepeatedAndCanBeUndone(t *testing.T) {
 	c.control.awaitOutput("repeated the deletions that the store had lost")
 	c.must("PUT", "/consumers/next", object{}, 200)
 	c.awaitEqualRootHashes()
-	c.nodes[0].checkDenies("secret")
+	c.nodes[0].must("GET", "/api?apikey=secret", nil, 401)
 	c.awaitLostWrites()
 
 	repeated := c.get("/history?author=gateway&size=1").list("data")[0]["revision"]
