@@ -24,6 +24,8 @@ const (
 	maxCertificates = 100
 	// maxWaiting bounds the groups of waiting requests in a report.
 	maxWaiting = 300
+	// maxLosses bounds the routes and server names that have lost their requests in a report.
+	maxLosses = 100
 	// resendInterval is the number of heartbeats after which an unchanged report is sent again.
 	resendInterval = 6
 )
@@ -76,6 +78,9 @@ func (r *statusReporter) report(force bool) []byte {
 
 	if expiring := p.ExpiringVaultCertificates(maxCertificates); len(expiring) > 0 {
 		fields["vault_certificates"] = expiring
+	}
+	if losses := p.Former().Losses(maxLosses); len(losses) > 0 {
+		fields["losses"] = losses
 	}
 	if shortages := r.shortages(); len(shortages) > 0 {
 		fields["shortages"] = shortages

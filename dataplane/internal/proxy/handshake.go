@@ -18,6 +18,7 @@ var errHandshake = errors.New("a plugin refused the handshake")
 // The certificate is nil if there is none, or if no plugin has a certificate phase.
 func (p *Proxy) Handshake(hello *tls.ClientHelloInfo) (*tls.Certificate, pdk.HandshakeOptions, error) {
 	current := p.o.Plan()
+	current.Former().CountHandshake(hello.ServerName)
 	if len(current.Handshakes) == 0 {
 		return nil, pdk.HandshakeOptions{}, nil
 	}

@@ -45,6 +45,7 @@ func (c *ListenerConn) Stream(ctx context.Context, x *pdk.Exchange, client Strea
 func (c *ListenerConn) Handshake(hello *tls.ClientHelloInfo) (*tls.Certificate, pdk.HandshakeOptions, error) {
 	own := c.conn.Secured.Certificate(hello)
 	current := c.p.o.Plan()
+	current.Former().CountHandshake(hello.ServerName)
 	if len(current.Handshakes) == 0 {
 		return own, pdk.HandshakeOptions{}, nil
 	}

@@ -101,5 +101,8 @@ func (p *Proxy) RecordRefusedConnection(client netip.Addr) {
 	p.recorder.RecordRefusedConnection(client, p.ids, p.o.Plan().Position.Revision)
 }
 
-// CountTLSFailure counts a TLS connection that ended before its first request.
-func (p *Proxy) CountTLSFailure() { p.traffic.CountTLSFailure() }
+// CountTLSFailure counts a TLS connection that ended before its first request. serverName may be "".
+func (p *Proxy) CountTLSFailure(serverName string) {
+	p.traffic.CountTLSFailure()
+	p.o.Plan().Former().CountTLSFailure(serverName)
+}

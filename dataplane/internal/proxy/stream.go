@@ -68,7 +68,7 @@ func (p *Proxy) runPrereadPhase(rc *requestContext, x *pdk.Exchange, c StreamCli
 	if !rc.matchStreamRoute() {
 		rc.selectGlobalPlugins() // for their log phases
 		p.rejectStream(x, 500, rc.search.Err())
-		x.Ending.Reason = rc.search.DescribeUnmatchedStream(x)
+		x.Ending.Reason = rc.search.DescribeUnmatchedStream(rc.plan, x)
 		return false
 	}
 	if p.streamLinks.IsLoop(&x.Request) {

@@ -180,7 +180,7 @@ func (s *Server) handshakeTLS(setup tlsSetup, nc net.Conn, buffered []byte, i *h
 			return nc, false, nil
 		}
 		if !setup.stream && s.o.OnTLSFailure != nil && tc.ConnectionState().Version != 0 { // a TCP health check sends no ClientHello and is not a failure
-			s.o.OnTLSFailure()
+			s.o.OnTLSFailure(tc.ConnectionState().ServerName)
 		}
 		return nil, false, fmt.Errorf("handshake: %w", err)
 	}

@@ -58,7 +58,7 @@ type Options struct {
 	Handshake func(hello *tls.ClientHelloInfo) (*tls.Certificate, pdk.HandshakeOptions, error)
 	// OnTLSFailure is called for each HTTPS connection that ends between its ClientHello and its
 	// first request. Many clients reject a certificate only after the handshake. It may be nil.
-	OnTLSFailure func()
+	OnTLSFailure func(serverName string)
 	// OnRefused, if not nil, is called for each TCP connection that is refused at the connection limit.
 	OnRefused func(client netip.Addr)
 	// Certificate returns the certificate for a server name, or nil if there is none. It may be nil.

@@ -16,10 +16,16 @@ import (
 
 func TestTLSFailuresAreCounted(t *testing.T) {
 	var failures atomic.Int64
-	s := startServer(t, "127.0.0.1:0 ssl http2, 127.0.0.1:0 quic", func(o *server.Options) { o.OnTLSFailure = func() { failures.Add(1) } })
+	count := func(serverName string) {
+		if serverName != "other.example" {
+			t.Errorf("a failure has the server name %q, want other.example", serverName)
+		}
+		failures.Add(1)
+	}
+	s := startServer(t, "127.0.0.1:0 ssl http2, 127.0.0.1:0 quic", func(o *server.Options) { o.OnTLSFailure = count })
 	tcp, udp := s.Addrs()[0].String(), s.Addrs()[1].String()
 	lenient := func(protocols ...string) *tls.Config {
-		return &tls.Config{InsecureSkipVerify: true, NextProtos: protocols}
+		return &tls.Config{InsecureSkipVerify: true, ServerName: "other.example", NextProtos: protocols}
 	}
 
 	// Neither a TCP health check nor a connection with a request is a failure.

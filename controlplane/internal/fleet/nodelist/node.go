@@ -102,6 +102,7 @@ func (n *Node) mergeReport(r *nodereport.Report) {
 	n.report.Draining = r.Draining
 	n.report.Waiting = r.Waiting
 	n.report.Stalled = r.Stalled
+	n.report.Losses = r.Losses
 	n.report.UntriedDependencies = r.UntriedDependencies
 	n.report.CacheError = r.CacheError
 	n.report.GeoIPError = r.GeoIPError

@@ -24,6 +24,8 @@ type Report struct {
 	Waiting *WaitingReport `json:"waiting,omitempty"`
 	// Stalled lists the routes whose requests have waited for a response for 10 seconds or more.
 	Stalled []Stalled `json:"stalled,omitempty"`
+	// Losses lists what recent writes have cut off. Nodes up to 0.11.0 report none.
+	Losses []Loss `json:"losses,omitempty"`
 	// Dependencies lists the servers that the node's plugins and vaults have called.
 	Dependencies []retry.Status `json:"dependencies,omitempty"`
 	// UntriedDependencies is the result of retry.Untried.
@@ -185,6 +187,7 @@ func Parse(b []byte) (r Report) {
 
 	r.Stalled = slices.DeleteFunc(r.Stalled, func(s Stalled) bool { return len(s.Service)+len(s.Route) > maxDetail })
 	r.Stalled = slices.Clone(r.Stalled[:min(len(r.Stalled), maxWaiting)])
+	r.Losses = truncateLosses(r.Losses)
 	r.UntriedDependencies = slices.DeleteFunc(r.UntriedDependencies, func(name string) bool { return len(name) > 2*maxDetail })
 	r.UntriedDependencies = slices.Clone(r.UntriedDependencies[:min(len(r.UntriedDependencies), retry.MaxStatuses)])
 
@@ -249,6 +252,10 @@ func (f *Report) Size() (size int) {
 
 	for _, s := range f.Stalled {
 		size += 100 + len(s.Service) + len(s.Route)
+	}
+
+	for _, l := range f.Losses {
+		size += 200 + l.textSize()
 	}
 
 	for _, c := range f.VaultCertificates {

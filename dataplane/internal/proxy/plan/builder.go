@@ -67,6 +67,7 @@ type Builder struct {
 	schemas map[string]*tableSchema
 	current atomic.Pointer[Plan]
 	held    atomic.Pointer[heldReport]
+	former  Former
 	// announcedRoles holds the roles that control planes have sent, by plugin, or nil.
 	announcedRoles atomic.Pointer[map[string]pdk.Role]
 	// presumedOptional names the plugins that the cache or a peer says are optional, until a control plane
@@ -104,7 +105,7 @@ func New(o Options) *Builder {
 func (b *Builder) Current() *Plan { return b.current.Load() }
 
 func (b *Builder) empty() *Plan {
-	p := &Plan{bundled: b.options.Bundled, tables: map[string]*table{}}
+	p := &Plan{former: &b.former, bundled: b.options.Bundled, tables: map[string]*table{}}
 	for traffic := range p.routing {
 		p.routing[traffic].router = router.New(b.options.Flavor)
 	}
@@ -157,6 +158,7 @@ func (b *Builder) apply(ctx context.Context, u config.Update, rebuilt []config.C
 		b.options.Sockets.AcceptOnPorts()
 	}
 
+	n.rememberFormer(p)
 	n.releaseUnused(p)
 	n.retainUsedSecrets(p)
 	b.reportHeldBack(old, p)
@@ -201,8 +203,10 @@ type buildState struct {
 	b         *Builder
 	old, from *Plan
 	full      bool
-	// portsChanged is set once the build has called Sockets.SetPorts.
-	portsChanged bool
+	// portsBuilt is set once the build has compiled the listeners, and portsChanged once it has called Sockets.SetPorts.
+	portsBuilt, portsChanged bool
+	// affected is the result of affectedRoutes.
+	affected []change
 	// changes holds the changes by kind, at most one per id.
 	// spaces holds the workspace id of each entity outside the default workspace, by kind and entity
 	// id.

@@ -30,14 +30,7 @@ func (d *Draft) WhyUnserved(r *entity.Route) string {
 }
 
 // Served returns the version of a route that the routers have, or nil.
-func (d *Draft) Served(id string) *entity.Route {
-	for traffic := range numTrafficKinds {
-		if r := d.routing[traffic].route(id); r != nil {
-			return r.Entity
-		}
-	}
-	return nil
-}
+func (d *Draft) Served(id string) *entity.Route { return d.served(id) }
 
 // Reaches returns the hosts and paths at which a result of Served may match.
 func (d *Draft) Reaches(served *entity.Route) []router.Reach {

@@ -48,6 +48,7 @@ type Plan struct {
 
 	replaced    chan struct{}
 	active      *atomic.Pointer[Plan] // the builder's
+	former      *Former               // the builder's
 	bundled     *pluginset.Set
 	expiredKeys expiredKeys
 	tables      map[string]*table

@@ -88,6 +88,7 @@ func (n *buildState) buildPorts(p *Plan) {
 		return
 	}
 
+	n.portsBuilt = true
 	p.ports = map[uint16]*Port{}
 	var numbers []uint16
 	udp := map[uint16]bool{}

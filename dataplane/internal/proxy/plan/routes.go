@@ -11,6 +11,7 @@ import (
 // buildRoutes updates the routers and the chains of the affected routes.
 func (n *buildState) buildRoutes(p *Plan, services map[string]struct{}) {
 	affected := n.affectedRoutes(p, services)
+	n.affected = affected
 	if len(affected) == 0 {
 		return
 	}

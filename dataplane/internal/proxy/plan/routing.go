@@ -51,7 +51,21 @@ func (r *routing) count() int { return r.router.Len() + r.attached.Len() }
 
 // all yields every route.
 func (r *routing) all(yield func(*Route) bool) {
-	for _, page := range r.routes.pages {
+	for route := range r.routeTable.all {
+		if !yield(route) {
+			return
+		}
+	}
+	for _, route := range r.attached.All {
+		if !yield(route) {
+			return
+		}
+	}
+}
+
+// all yields the routes of one table.
+func (t *routeTable) all(yield func(*Route) bool) {
+	for _, page := range t.routes.pages {
 		if page == nil {
 			continue
 		}
@@ -61,11 +75,16 @@ func (r *routing) all(yield func(*Route) bool) {
 			}
 		}
 	}
-	for _, route := range r.attached.All {
-		if !yield(route) {
-			return
+}
+
+// served returns the version of a route that the routers have, or nil.
+func (p *Plan) served(id string) *entity.Route {
+	for traffic := range numTrafficKinds {
+		if r := p.routing[traffic].route(id); r != nil {
+			return r.Entity
 		}
 	}
+	return nil
 }
 
 // route returns the route with the given id, or nil if no router has it.

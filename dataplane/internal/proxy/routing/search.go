@@ -114,6 +114,19 @@ const noRouteReason = "no route matched"
 // NoRouteMessage is what the client of a request without a route is told.
 const NoRouteMessage = "no Route matched with those values"
 
+// countAsLost is plan.Former.CountUnmatched for the request or stream.
+func (s *Search) countAsLost(current *plan.Plan, x *pdk.Exchange) string {
+	if x.ID == "" { // in Explain
+		return ""
+	}
+
+	var port uint16
+	if s.Conn != nil {
+		port = x.Request.Local.Port()
+	}
+	return current.Former().CountUnmatched(x.Request.IsStream(), port, &s.Query, &s.Match)
+}
+
 // Fail ends a request for which no route was found.
 func (s *Search) Fail(current *plan.Plan, x *pdk.Exchange, log hclog.Logger) {
 	if current.Position.IsZero() { // clients and caches would believe a 404
@@ -134,7 +147,11 @@ func (s *Search) Fail(current *plan.Plan, x *pdk.Exchange, log hclog.Logger) {
 		if s.Conn != nil && x.IsGRPC() {
 			status = 501 // UNIMPLEMENTED, as the Gateway API requires. Kong's ports respond with NOT_FOUND.
 		}
-		_ = x.WithReason(noRouteReason).Fail(status, NoRouteMessage)
+		reason := noRouteReason
+		if former := s.countAsLost(current, x); former != "" {
+			reason = x.Text.Concat(reason, former)
+		}
+		_ = x.WithReason(reason).Fail(status, NoRouteMessage)
 		return
 	}
 

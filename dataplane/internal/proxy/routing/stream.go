@@ -16,8 +16,8 @@ func (s *Search) FindStream(current *plan.Plan, x *pdk.Exchange) (*plan.Route, b
 }
 
 // DescribeUnmatchedStream returns the reason why FindStream found no route, with the values that routes match on.
-// It reads no routes, so that a flood of such streams stays cheap.
-func (s *Search) DescribeUnmatchedStream(x *pdk.Exchange) string {
+// It counts the stream for its former route. It does not search for the nearest, so that a flood stays cheap.
+func (s *Search) DescribeUnmatchedStream(current *plan.Plan, x *pdk.Exchange) string {
 	if s.Match.Undecided != nil {
 		return s.Err().Error()
 	}
@@ -27,11 +27,11 @@ func (s *Search) DescribeUnmatchedStream(x *pdk.Exchange) string {
 	reason := t.Concat(noRouteReason, " the ", x.Request.Scheme, " stream from ", formatAddress(t, q.Source), " to ", formatAddress(t, destination))
 	switch {
 	case q.SNI != "":
-		return t.Concat(reason, " with SNI ", requestlog.Quote(t, q.SNI))
+		reason = t.Concat(reason, " with SNI ", requestlog.Quote(t, q.SNI))
 	case x.Request.Scheme == "tls":
-		return t.Concat(reason, " without SNI")
+		reason = t.Concat(reason, " without SNI")
 	}
-	return reason
+	return t.Concat(reason, s.countAsLost(current, x))
 }
 
 func formatAddress(t *pdk.Arena, a netip.AddrPort) string {

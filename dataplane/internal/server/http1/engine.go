@@ -60,7 +60,7 @@ type Options struct {
 	// limit.
 	MaxRequests int
 	// OnTLSFailure is called when a TLS connection ends without a request. It may be nil.
-	OnTLSFailure func()
+	OnTLSFailure func(serverName string)
 	// Logger receives log messages; nil discards them.
 	Logger hclog.Logger
 }
@@ -172,7 +172,7 @@ func (e *Engine) removeConn(c *conn) {
 	c.unwatch()
 	c.pools.Close()
 	if c.requests == 0 && c.info.TLS && e.o.OnTLSFailure != nil {
-		e.o.OnTLSFailure()
+		e.o.OnTLSFailure(c.info.SNI)
 	}
 	e.mu.Lock()
 	delete(e.conns, c)

@@ -56,7 +56,7 @@ type Options struct {
 	// Limits are the header size limits, as for HTTP/1; the zero value means message.DefaultLimits.
 	Limits message.Limits
 	// OnTLSFailure is called when a TLS connection ends without a request. It may be nil.
-	OnTLSFailure func()
+	OnTLSFailure func(serverName string)
 	// Memory is charged for the buffers of connections; nil means no limit.
 	Memory *budget.Budget
 	// Logger receives log messages; nil discards them.
@@ -220,7 +220,7 @@ func (e *Engine) Serve(nc net.Conn, info Info) {
 			e.o.Logger.Debug("connection ended", "peer", info.Peer.String(), "error", err)
 		}
 		if info.TLS && !used.Load() && e.o.OnTLSFailure != nil {
-			e.o.OnTLSFailure()
+			e.o.OnTLSFailure(info.SNI)
 		}
 
 		e.mu.Lock()

@@ -21,6 +21,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -44,7 +45,7 @@ type Options struct {
 	// long a connection without requests stays open; 0 means 75s.
 	HeaderTimeout, IdleTimeout time.Duration
 	// OnTLSFailure is called when a connection ends during its handshake. It may be nil.
-	OnTLSFailure func()
+	OnTLSFailure func(serverName string)
 	// ResetKey is the secret behind stateless resets (RFC 9000, 10.3), which tell the clients of an earlier
 	// process with that key to reconnect. Running servers must not share it. Nil disables them.
 	ResetKey []byte
@@ -132,6 +133,10 @@ func (s *Server) Listen(socket net.PacketConn) (*Listener, error) {
 	ln, err := t.Listen(http3.ConfigureTLSConfig(&tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			if name, ok := hello.Context().Value(serverNameKey{}).(*atomic.Pointer[string]); ok {
+				name.Store(new(hello.ServerName))
+			}
+
 			c := s.o.TLS()
 			if c.GetConfigForClient != nil {
 				return c.GetConfigForClient(hello)
@@ -170,6 +175,9 @@ func (s *Server) resetKeyFor(address net.Addr) *quic.StatelessResetKey {
 // handshakeKey is the context key of a func() bool that marks the handshake as complete.
 type handshakeKey struct{}
 
+// serverNameKey is the context key of an *atomic.Pointer[string] that gets the server name of the ClientHello.
+type serverNameKey struct{}
+
 // slotKey is the context key of a connection's *connlimit.Slot.
 type slotKey struct{}
 
@@ -186,7 +194,12 @@ func (s *Server) admit(ctx context.Context, _ *quic.ClientInfo) (context.Context
 	if s.o.OnTLSFailure == nil {
 		return ctx, nil
 	}
-	return context.WithValue(ctx, handshakeKey{}, context.AfterFunc(ctx, s.o.OnTLSFailure)), nil
+
+	var name atomic.Pointer[string]
+	name.Store(new(string))
+	complete := context.AfterFunc(ctx, func() { s.o.OnTLSFailure(*name.Load()) })
+	ctx = context.WithValue(ctx, serverNameKey{}, &name)
+	return context.WithValue(ctx, handshakeKey{}, complete), nil
 }
 
 // Addr returns the listener's address.
