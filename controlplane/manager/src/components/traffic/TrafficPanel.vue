@@ -40,6 +40,9 @@ const errorTile = computed(() => {
   if (tone === 'good' && refused.value >= 0.9) {
     return { tone: 'warning' as const, about: `5xx only; ${percent(refused.value)} got 4xx` }
   }
+  if (tone && tone !== 'good' && total.value?.last_error_rate === 0) {
+    return { tone: 'warning' as const, about: `${describeErrors(total.value)}, but none of the latest` }
+  }
   return { tone, about: describeErrors(total.value) }
 })
 // The last step is left out until it has ended: a few seconds of it say little about its rate.
