@@ -24,6 +24,9 @@ const (
 	minTargetFailures = 3
 	// statusClientClosed is logged for a client that disconnects before the response.
 	statusClientClosed = 499
+
+	sourcePlugin   = "plugin"
+	sourceUpstream = "upstream"
 )
 
 // fixes is by the step at which a try failed, with which its error begins.
@@ -36,7 +39,10 @@ var fixes = map[string]string{
 type failedRequest struct {
 	StartedAt int64 `json:"started_at"`
 	Reason    string
-	Tries     []struct{ Target, Error string }
+	// Source is who has ended the request: "plugin", "upstream" or "gateway".
+	Source string
+	Plugin struct{ Name string }
+	Tries  []struct{ Target, Error string }
 }
 
 // failedTarget counts the sampled requests whose last try went to an address.
@@ -45,7 +51,7 @@ type failedTarget struct {
 	Failures int    `json:"failures"`
 }
 
-// addCauses completes the first failing services. Each entry belongs to the change at its index.
+// addCauses completes the first failing or refusing services. Each entry belongs to the change at its index.
 func (n *Notifier) addCauses(ctx context.Context, entries []entry, changes []change) {
 	ctx, cancel := context.WithTimeout(ctx, causeTimeout)
 	defer cancel()
@@ -54,7 +60,7 @@ func (n *Notifier) addCauses(ctx context.Context, entries []entry, changes []cha
 	defer lookups.Wait()
 	asked := 0
 	for i := range entries {
-		if f := changes[i].fault; f != nil && f.IsFailingService() && asked < maxCauses {
+		if f := changes[i].fault; f != nil && (f.IsFailingService() || f.IsRefusal()) && asked < maxCauses {
 			asked++
 			lookups.Go(func() { entries[i].addCause(f, n.latestFailures(ctx, f)) })
 		}
@@ -64,6 +70,11 @@ func (n *Notifier) addCauses(ctx context.Context, entries []entry, changes []cha
 // addCause takes the newest request first.
 func (e *entry) addCause(f *problems.Fault, failures []failedRequest) {
 	if len(failures) == 0 {
+		return
+	}
+
+	if f.IsRefusal() {
+		e.addRefuser(failures)
 		return
 	}
 
@@ -80,6 +91,43 @@ func (e *entry) addCause(f *problems.Fault, failures []failedRequest) {
 		step, _, _ := strings.Cut(latest.Tries[len(latest.Tries)-1].Error, ":")
 		e.Fix = fixes[step] + e.Fix
 	}
+}
+
+// addRefuser names who has refused most of the requests. The others may be a scanner's.
+func (e *entry) addRefuser(refusals []failedRequest) {
+	counts := map[refuser]int{}
+	for _, r := range refusals {
+		counts[r.refuser()]++
+	}
+
+	typical := slices.MaxFunc(refusals, func(a, b failedRequest) int { return cmp.Compare(counts[a.refuser()], counts[b.refuser()]) })
+	e.RefusedBy = new(typical.refuser())
+	e.Cause = typical.Reason
+}
+
+// refuser is who has responded with a 4xx.
+type refuser struct {
+	Source string `json:"source"`
+	Plugin string `json:"plugin,omitempty"`
+}
+
+func (r *failedRequest) refuser() refuser {
+	if r.Source != sourcePlugin { // a plugin may have relayed the backend's response
+		return refuser{Source: r.Source}
+	}
+	return refuser{Source: r.Source, Plugin: r.Plugin.Name}
+}
+
+func (r *refuser) render() string {
+	switch {
+	case r.Plugin != "":
+		return "Refused by the plugin " + quote(r.Plugin)
+	case r.Source == sourcePlugin:
+		return "Refused by a plugin"
+	case r.Source == sourceUpstream:
+		return "Refused by the backend"
+	}
+	return "Refused by the gateway"
 }
 
 // countByTarget returns the target with the most failures first, and nothing if they are too few or too scattered.
@@ -110,9 +158,15 @@ func countByTarget(failures []failedRequest) (targets []failedTarget) {
 // latestFailures returns what "sluice requests" shows of a fault's latest requests, the newest first.
 func (n *Notifier) latestFailures(ctx context.Context, f *problems.Fault) (failures []failedRequest) {
 	statuses := [][2]int{{500, 599}}
-	if f.Hang {
+	switch {
+	case f.Hang:
 		statuses = [][2]int{{statusClientClosed, statusClientClosed}, {http.StatusGatewayTimeout, http.StatusGatewayTimeout}}
+	case f.IsRefusal() && f.Status >= http.StatusBadRequest:
+		statuses = [][2]int{{int(f.Status), int(f.Status)}}
+	case f.IsRefusal():
+		statuses = [][2]int{{http.StatusBadRequest, statusClientClosed - 1}}
 	}
+
 	query := map[string]any{
 		"service":  f.Entity.ID,
 		"route":    f.Route(),

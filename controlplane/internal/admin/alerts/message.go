@@ -44,8 +44,10 @@ type entry struct {
 	Status string `json:"status"`
 	// Change is "worse" or "better" for a fault whose beginning was posted before.
 	Change string `json:"change,omitempty"`
-	// Cause is why a failing service's latest request failed.
+	// Cause is why a service's latest request failed or was refused.
 	Cause string `json:"cause,omitempty"`
+	// RefusedBy is who has refused most of the latest requests.
+	RefusedBy *refuser `json:"refused_by,omitempty"`
 	// Targets are the addresses at which its latest requests failed, if others succeed.
 	Targets []failedTarget `json:"targets,omitempty"`
 	// After is the write that shortly preceded the fault's beginning.
@@ -143,7 +145,7 @@ func (n *Notifier) pageOf(r record) string {
 		return ""
 	case r.Workspace == "":
 		return n.ui + "default/overview"
-	case r.fault("").IsLostRoute(): // the route may be gone
+	case r.fault("").IsLostRoute(): // the entity may be gone
 		return n.ui + url.QueryEscape(r.Workspace) + "/history"
 	case slices.Contains(kindsWithPage, r.Kind):
 		return n.ui + url.QueryEscape(r.Workspace) + "/" + r.Kind + "/" + url.QueryEscape(r.ID)

@@ -1,6 +1,9 @@
 package alerts
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 var (
 	busy = client{every: 200 * ms, gets: ok}
@@ -8,14 +11,39 @@ var (
 	routeOutage   = post{"Failing route (error): `route checkout of service a`", onset, onset + 90*second}
 	routeRecovery = post{"Recovered: `route checkout of service a`", recovery.from, recovery.by}
 
-	notFound     = reply{status: 404, unmatched: true}
-	badHandshake = reply{}
-	lostRoute    = post{"Route lost its requests (error): `route a`", onset, onset + 90*second}
+	notFound       = reply{status: 404, unmatched: true}
+	badHandshake   = reply{}
+	unknownPath    = reply{status: 404, after: ms}
+	lostByCatchAll = reply{status: 404, unmatched: true, revision: 18, catchAll: true}
+	moveRoute      = write("routes", "a", `{"service":{"id":"b"}}`)
+	lostRoute      = post{"Route lost its requests (error): `route a`", onset, onset + 90*second}
 )
 
-// checkout returns 4% of the traffic of a busy service.
+// checkout returns 4% of the traffic beside busy, and a tenth beside usual.
 func checkout(from, to time.Duration, gets reply) client {
 	return client{route: "checkout", from: from, to: to, every: 4800 * ms, gets: gets}
+}
+
+// lostAt is a request that its route would have taken before a revision.
+func lostAt(revision uint64) reply { return reply{status: 404, unmatched: true, revision: revision} }
+
+// lostAndUndone returns the text of a post about a lost route.
+func lostAndUndone(route string, revision int) string {
+	undo := fmt.Sprintf("before revision %[1]d`\nIt began after revision %[1]d by `alice`. To undo that: `sluice rollback --only %[1]d`", revision)
+	return "Route lost its requests (error): `route " + route + "`" + also + undo
+}
+
+// moved returns the traffic that follows usual once moveRoute has run.
+func moved(gets reply) client {
+	return client{movedTo: "b", from: onset, every: usual.every, gets: gets}
+}
+
+func inTurn(steps ...func(*gateway)) func(*gateway) {
+	return func(g *gateway) {
+		for _, step := range steps {
+			step(g)
+		}
+	}
 }
 
 func write(kind, id, body string) func(*gateway) {
@@ -45,7 +73,12 @@ var routeIncidents = []day{
 	},
 	{
 		name:    "a route fails after a redeploy",
-		clients: []client{busy, between(onset, onset+15*second, dead), checkout(0, onset, ok), checkout(onset, 0, broken)},
+		clients: []client{usual, between(onset, onset+15*second, dead), between(onset+15*second, 0, ok), checkout(0, onset, ok), checkout(onset, 0, broken)},
+		want:    []post{routeOutage},
+	},
+	{
+		name:    "a service is redeployed beside a failing route",
+		clients: []client{between(0, later, ok), between(later, later+15*second, dead), between(later+15*second, 0, ok), checkout(onset, 0, broken)},
 		want:    []post{routeOutage},
 	},
 	{
@@ -67,8 +100,16 @@ var routeIncidents = []day{
 	},
 	{
 		name:    "a route fails, and then its whole backend",
-		clients: []client{{to: later, every: 100 * ms, gets: ok}, {from: later, every: 100 * ms, gets: dead}, checkout(onset, 0, broken)},
+		clients: []client{between(0, later, ok), between(later, 0, dead), checkout(onset, 0, broken)},
 		want:    []post{routeOutage, {outage.text, later, later + minute}},
+	},
+	{
+		name: "a route fails, and its backend soon after",
+		clients: []client{
+			between(0, 8*minute, ok), between(8*minute, 0, dead),
+			checkout(0, onset, ok), checkout(onset, 8*minute, broken), checkout(8*minute, 0, dead),
+		},
+		want: []post{routeOutage, {outage.text, 8 * minute, 9 * minute}},
 	},
 	{
 		name:    "a backend returns, and a quiet route has no request to show it",
@@ -77,7 +118,7 @@ var routeIncidents = []day{
 	},
 	{
 		name:    "a failing route is deleted",
-		clients: []client{busy, checkout(onset, later, broken)},
+		clients: []client{always, checkout(onset, later, broken)},
 		acts:    acts{later: write("routes", "acheckout", "")},
 		want:    []post{routeOutage, {"Ended: Failing route", later, later + 3*minute}},
 	},
@@ -110,36 +151,105 @@ const afterTheWrite = "It began after revision 18 by `alice`. To undo that: `slu
 const undoBoth = "revision 18 by `alice`. To undo that and the later changes of its entities: `sluice rollback --only 19; sluice rollback --only 18`"
 
 var writeIncidents = []day{
-	{name: "a busy route is deleted", clients: []client{usual, then(notFound)}, acts: acts{onset: write("routes", "a", "")}, want: []post{lostRoute}},
+	{name: "a busy route is deleted", clients: []client{usual, then(lostAt(18))}, acts: acts{onset: write("routes", "a", "")}, want: []post{lostRoute}},
 	{
 		name:    "a busy route's path is changed",
-		clients: []client{usual, then(notFound)},
+		clients: []client{usual, then(lostAt(18))},
 		acts:    acts{onset: write("routes", "a", `{"paths":["/typo"],"service":{"id":"a"}}`)},
 		want:    []post{{afterTheWrite, onset, lostRoute.by}},
 	},
 	{
 		name:    "a busy service is disabled",
-		clients: []client{usual, then(notFound)},
+		clients: []client{usual, then(lostAt(18))},
 		acts:    acts{onset: editService(`{"enabled":false}`)},
 		want:    []post{lostRoute},
 	},
 	{
 		name:    "a route is deleted beside a scanner",
-		clients: []client{usual, then(notFound), {every: 500 * ms, gets: notFound}},
+		clients: []client{usual, then(lostAt(18)), {every: 500 * ms, gets: notFound}},
 		acts:    acts{onset: write("routes", "a", "")},
 		want:    []post{lostRoute},
 	},
 	{
 		name:    "a route is deleted twice",
-		clients: []client{usual, between(onset, 8*minute, notFound), between(8*minute, 14*minute, ok), between(14*minute, 0, notFound)},
+		clients: []client{usual, between(onset, 8*minute, lostAt(18)), between(8*minute, 14*minute, ok), between(14*minute, 0, lostAt(20))},
 		acts:    acts{onset: write("routes", "a", ""), 8 * minute: write("routes", "a", `{"service":{"id":"a"}}`), 14 * minute: write("routes", "a", "")},
 		want:    []post{lostRoute, {lostRoute.text + lacking + "keeps returning", 14 * minute, 16 * minute}},
 	},
 	{
 		name:    "a certificate is deleted, and one connection stays open",
-		clients: []client{usual, then(badHandshake), healthCheck},
+		clients: []client{usual, then(reply{revision: 18}), healthCheck},
 		acts:    acts{onset: write("certificates", "cert", "")},
-		want:    []post{{"TLS handshakes have failed", onset, lostRoute.by}},
+		want:    []post{{"Certificate lost its clients (error): `certificate cert`", onset, lostRoute.by}},
+	},
+	{
+		name:    "a certificate is replaced with a wrong one",
+		clients: []client{usual, then(reply{revision: 18})},
+		acts:    acts{onset: write("certificates", "cert", `{"cert":"new"}`)},
+		want:    []post{{afterTheWrite, onset, lostRoute.by}},
+	},
+	{
+		name: "a deploy deletes a route, and breaks another's path",
+		clients: []client{
+			usual, then(lostAt(18)),
+			{service: "b", to: onset, every: second, gets: ok}, {service: "b", from: onset, every: second, gets: lostAt(19)},
+		},
+		acts: acts{onset: inTurn(write("routes", "a", ""), write("routes", "b", `{"paths":["/typo"],"service":{"id":"b"}}`))},
+		want: []post{{lostAndUndone("a", 18) + also + lostAndUndone("b", 19), onset, lostRoute.by}},
+	},
+	{
+		name:    "a deploy deletes a route, and adds an unrelated one",
+		clients: []client{usual, then(lostAt(18)), {route: "new", from: onset, every: usual.every, gets: ok}},
+		acts:    acts{onset: inTurn(write("routes", "a", ""), write("routes", "anew", `{"service":{"id":"a"}}`))},
+		want:    []post{{lostAndUndone("a", 18), onset, lostRoute.by}},
+	},
+	{
+		name:    "a route loses a part of its requests beside a loud scanner",
+		clients: []client{busy, between(0, onset, ok), then(lostAt(18)), {every: 50 * ms, gets: notFound}},
+		acts:    acts{onset: write("routes", "a", `{"paths":["/one"],"service":{"id":"a"}}`)},
+		want:    []post{lostRoute},
+	},
+	{
+		name:    "a route without paths loses one of two hosts",
+		clients: []client{always, usual, then(lostByCatchAll)},
+		acts:    acts{onset: write("routes", "a", `{"hosts":["one"],"service":{"id":"a"}}`)},
+		want:    []post{lostRoute},
+	},
+	{
+		name:    "a harmless edit precedes a route's deletion",
+		clients: []client{usual, then(lostAt(19))},
+		acts:    acts{onset - second: write("routes", "a", `{"paths":["/a","/b"],"service":{"id":"a"}}`), onset: write("routes", "a", "")},
+		want:    []post{{lostAndUndone("a", 19), onset, lostRoute.by}},
+	},
+	{
+		name:    "a route is moved to a service that responds with 404",
+		clients: []client{usual, moved(unknownPath)},
+		acts:    acts{onset: moveRoute},
+		want:    []post{{"Requests refused (error): `service b`" + also + "Refused by the backend" + also + afterTheWrite, onset, onset + 90*second}},
+	},
+	{
+		name:    "a route is moved to a service that has as many other requests",
+		clients: []client{usual, moved(unknownPath), {service: "b", every: 600 * ms, gets: ok}},
+		acts:    acts{onset: moveRoute},
+		want:    []post{{"Requests refused (error): `route a of service b`" + also + afterTheWrite, onset, onset + 90*second}},
+	},
+	{
+		name:    "a route is moved to a service that hangs",
+		clients: []client{usual, moved(givesUp)},
+		acts:    acts{onset: moveRoute},
+		want:    []post{{hang.text + also + afterTheWrite, onset, hang.by}},
+	},
+	{
+		name:    "a route is moved away from a dead backend",
+		clients: []client{between(0, 4*minute, ok), between(4*minute, onset, dead), moved(ok)},
+		acts:    acts{onset: moveRoute},
+		want:    []post{{outage.text, 4 * minute, 5 * minute}},
+	},
+	{
+		name:    "key-auth is added, and the backend refuses a few",
+		clients: []client{usual, then(reply{status: 401, plugin: "key-auth"}), {every: 3 * second, gets: reply{status: 401, after: ms}}},
+		acts:    acts{onset: write("plugins", "p", `{"name":"key-auth","service":{"id":"a"}}`)},
+		want:    []post{{"Refused by the plugin `key-auth`", onset, onset + 90*second}},
 	},
 	{
 		name:    "a service's port is changed",
@@ -170,7 +280,7 @@ var writeIncidents = []day{
 	},
 	{
 		name:    "a route is deleted, and then its service",
-		clients: []client{usual, then(notFound)},
+		clients: []client{usual, then(lostAt(18))},
 		acts:    acts{onset: write("routes", "a", ""), onset + 2*second: editService("")},
 		want:    []post{{undoBoth, onset, lostRoute.by}},
 	},
@@ -230,7 +340,7 @@ var innocentWrites = []day{
 	},
 	{
 		name:    "a route is deleted and created again",
-		clients: []client{usual, between(onset, onset+20*second, notFound), between(onset+20*second, 0, ok)},
+		clients: []client{usual, between(onset, onset+20*second, lostAt(18)), between(onset+20*second, 0, ok)},
 		acts:    acts{onset: write("routes", "a", ""), onset + 20*second: write("routes", "a", `{"service":{"id":"a"}}`)},
 	},
 	{
@@ -254,8 +364,40 @@ var innocentWrites = []day{
 		acts:    acts{onset: write("routes", "b", "")},
 	},
 	{
+		name:    "a retired route has stragglers",
+		clients: []client{between(0, 4*minute, ok), {to: onset, every: 8 * second, gets: ok}, {from: onset, every: 8 * second, gets: lostAt(18)}},
+		acts:    acts{onset: write("routes", "a", "")},
+	},
+	{
+		name:    "a route that only a scanner calls is deleted",
+		clients: []client{between(0, onset, unknownPath), then(lostAt(18))},
+		acts:    acts{onset: write("routes", "a", "")},
+	},
+	{
+		name:    "a route for every path is narrowed beside a scanner",
+		clients: []client{always, between(0, onset, unknownPath), then(lostByCatchAll)},
+		acts:    acts{onset: write("routes", "a", `{"paths":["/api"],"service":{"id":"a"}}`)},
+	},
+	{
+		name:    "a route is deleted, and created under another name",
+		clients: []client{usual, between(onset, onset+20*second, lostAt(18)), {route: "new", from: onset + 20*second, every: usual.every, gets: ok}},
+		acts:    acts{onset: write("routes", "a", ""), onset + 20*second: write("routes", "anew", `{"service":{"id":"a"}}`)},
+	},
+	{
+		name:    "a certificate gets a new issuer, and browsers open spare connections",
+		clients: []client{usual, then(reply{status: 200, after: ms, revision: 18}), {from: onset, every: second, gets: reply{revision: 18}}},
+		acts:    acts{onset: write("certificates", "cert", `{"cert":"new"}`)},
+	},
+	{name: "a route is moved to a service that works", clients: []client{usual, moved(ok)}, acts: acts{onset: moveRoute}},
+	{name: "a route that only a scanner calls is moved", clients: []client{between(0, onset, unknownPath), moved(unknownPath)}, acts: acts{onset: moveRoute}},
+	{
+		name:    "a tagged service is deleted with its route",
+		clients: []client{usual, then(lostAt(19))},
+		acts:    acts{0: editService(`{"tags":["allow-unrouted_requests"]}`), onset: inTurn(write("routes", "a", ""), editService(""))},
+	},
+	{
 		name:    "a tagged route is deleted",
-		clients: []client{usual, then(notFound)},
+		clients: []client{usual, then(lostAt(19))},
 		acts:    acts{0: write("routes", "a", `{"service":{"id":"a"},"tags":["allow-unrouted_requests"]}`), onset: write("routes", "a", "")},
 	},
 }

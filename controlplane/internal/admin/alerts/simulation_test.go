@@ -54,12 +54,17 @@ type post struct {
 // lacking marks the rest of a post's text as what the message must not have.
 const lacking = " BUT NOT "
 
+// also separates two parts of a post's text that the message must have.
+const also = " AND "
+
 // client sends a request to a service's route at a random time in every period. A to of 0 is the end of the day.
 type client struct {
 	service, route string // "" means a, and its first route
-	from, to       time.Duration
-	every          time.Duration
-	gets           reply
+	// movedTo is the service that has got the route, or "".
+	movedTo  string
+	from, to time.Duration
+	every    time.Duration
+	gets     reply
 }
 
 // reply is how a request ends. The status 499 means that the client gives up.
@@ -73,6 +78,12 @@ type reply struct {
 	local, tunnel bool
 	// unmatched has no route. With a status of 0, it is a failed handshake.
 	unmatched bool
+	// revision is that of the write before which the request's route, or the certificate "cert", would have taken it.
+	// With catchAll, that route's path was "/".
+	revision uint64
+	catchAll bool
+	// plugin is the one that responds.
+	plugin string
 }
 
 // gateway is a control plane with a real checker and store, and one simulated data plane.
@@ -86,6 +97,9 @@ type gateway struct {
 	mu    sync.Mutex
 	node  nodelist.NodeInfo
 	posts []post
+	// written has the time of each revision, and ended the requests that are over.
+	written map[uint64]time.Duration
+	ended   []request
 	// refuses makes the receiver respond with 400. It may be nil.
 	refuses func(body map[string]any) bool
 }
@@ -101,9 +115,7 @@ func (g *gateway) restart() {
 
 	notifier := New(Options{
 		URL: "http://receiver.test", Hostname: "cp", UIURLs: []string{"https://ui.test"}, Store: g.store, Cluster: g, Logger: hclog.NewNullLogger(),
-		Broadcast: func(context.Context, string, string, any) []pdk.NodeReply {
-			return []pdk.NodeReply{{Result: fmt.Appendf(nil, `{"data":[{"started_at":1,"reason":%q}]}`, strings.Repeat("refused ", 20))}}
-		},
+		Broadcast: g.recentRequests,
 	})
 	notifier.receiver.client.Transport = g
 
@@ -148,7 +160,7 @@ func (g *gateway) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // put stores an entity, or deletes it if body is "".
 func (g *gateway) put(kind, id, body string) {
-	_, err := g.store.Update(g.t.Context(), store.Info{Actor: "alice"}, func(tx store.WriteTx) error {
+	position, err := g.store.Update(g.t.Context(), store.Info{Actor: "alice"}, func(tx store.WriteTx) error {
 		if body == "" {
 			return tx.Delete(kind, id)
 		}
@@ -157,6 +169,65 @@ func (g *gateway) put(kind, id, body string) {
 	if err != nil {
 		g.t.Fatal(err)
 	}
+	g.written[position.Revision] = time.Since(g.start)
+}
+
+// recentRequests is the node's command "requests".
+func (g *gateway) recentRequests(_ context.Context, _, _ string, arguments any) []pdk.NodeReply {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	query := arguments.(map[string]any)
+	var found []any
+	for _, r := range slices.Backward(g.ended) {
+		hasStatus := slices.ContainsFunc(query["statuses"].([][2]int), func(s [2]int) bool { return s[0] <= int(r.status) && int(r.status) <= s[1] })
+		hasRoute := r.key.Service == query["service"] && (query["route"] == "" || r.key.Route == query["route"])
+		if !hasStatus || !hasRoute || r.unmatched || len(found) == query["limit"] {
+			continue
+		}
+
+		record := map[string]any{"started_at": r.start.Milliseconds(), "source": "upstream", "reason": strings.Repeat("refused ", 20)}
+		if r.plugin != "" {
+			record["source"] = "plugin"
+			record["plugin"] = map[string]string{"name": r.plugin}
+		}
+		found = append(found, record)
+	}
+
+	result, err := json.Marshal(map[string]any{"data": found})
+	return []pdk.NodeReply{{Result: result, Err: err}}
+}
+
+// losses returns the node's report of what the writes of the last 4 minutes have cut off. g.mu must be held.
+func (g *gateway) losses(now time.Duration) (list []nodereport.Loss) {
+	for _, r := range slices.Backward(g.ended) {
+		written := g.written[r.revision]
+		if now-r.end() > time.Minute {
+			break
+		}
+		if r.revision == 0 || r.start < written || now-written > 4*time.Minute {
+			continue
+		}
+
+		l := nodereport.Loss{From: r.revision - 1, Revision: r.revision, Age: uint32((now - written).Seconds())}
+		if r.unmatched {
+			l.Route = r.key.Route
+			l.Service = r.key.Service
+		} else {
+			l.Certificate = "cert"
+			l.Name = "a.test"
+			l.Handshakes = 1
+		}
+		if r.unmatched && !r.catchAll {
+			l.ByPath = 1
+		}
+		if r.status == 0 || r.unmatched {
+			l.Requests = 1
+			l.Lasted = uint32((r.start - written).Seconds())
+		}
+		list = append(list, l) // as if each came from another node
+	}
+	return list
 }
 
 func (g *gateway) edit(change func(*nodelist.NodeInfo)) {
@@ -210,7 +281,7 @@ func (r *request) cell() traffic.Cell {
 func (d *day) requests(random *rand.Rand) (list []request) {
 	for _, c := range d.clients {
 		service := cmp.Or(c.service, "a")
-		key := traffic.Key{Service: service, Route: service + c.route}
+		key := traffic.Key{Service: cmp.Or(c.movedTo, service), Route: service + c.route}
 		to := cmp.Or(c.to, d.length)
 		for slot := c.from; slot < to; slot += c.every {
 			start := slot + time.Duration(random.Int64N(int64(min(c.every, to-slot))))
@@ -262,6 +333,7 @@ func (d *day) run(t *testing.T, seed uint64) (posts []post) {
 			inFlight = slices.DeleteFunc(inFlight, func(r request) bool {
 				if r.end() < now {
 					slice.Cells = append(slice.Cells, r.cell())
+					g.edit(func(*nodelist.NodeInfo) { g.ended = append(g.ended, r) })
 				}
 				return r.end() < now
 			})
@@ -276,6 +348,7 @@ func (d *day) run(t *testing.T, seed uint64) (posts []post) {
 				n.Silence = now % nodelist.BeatInterval
 				if n.Silence == 0 {
 					n.Report.Stalled = stalled(inFlight, now)
+					n.Report.Losses = g.losses(now)
 				}
 			})
 			time.Sleep(time.Second)
@@ -294,7 +367,7 @@ func newGateway(t *testing.T) *gateway {
 	}
 	t.Cleanup(func() { _ = st.Close() })
 
-	g := &gateway{t: t, store: st, node: nodelist.NodeInfo{Row: nodelist.Row{ID: "n"}, State: nodelist.Applied}}
+	g := &gateway{t: t, store: st, written: map[uint64]time.Duration{}, node: nodelist.NodeInfo{Row: nodelist.Row{ID: "n"}, State: nodelist.Applied}}
 	for _, id := range []string{"a", "b", "c", "d", "e"} {
 		g.put("services", id, `{"host":"u"}`)
 		g.put("routes", id, `{"service":{"id":"`+id+`"}}`)
@@ -318,7 +391,8 @@ func (d *day) check(t *testing.T, seed uint64) {
 		if found && strings.Contains(got.text, absent) {
 			return false
 		}
-		return strings.Contains(got.text, text) && got.from >= want.from && got.from <= want.by
+		lacksPart := slices.ContainsFunc(strings.Split(text, also), func(part string) bool { return !strings.Contains(got.text, part) })
+		return !lacksPart && got.from >= want.from && got.from <= want.by
 	}
 	if slices.EqualFunc(got, d.want, matches) {
 		return

@@ -97,7 +97,9 @@ func (e *entry) render() string {
 	if e.related != "" {
 		lines[1] += " (" + quote(e.related) + ")"
 	}
-	if e.Cause != "" {
+	if e.RefusedBy != nil {
+		lines = append(lines, e.RefusedBy.render()+": "+quote(e.Cause))
+	} else if e.Cause != "" {
 		lines = append(lines, "Cause: "+quote(e.Cause))
 	}
 	if len(e.Targets) > 0 {

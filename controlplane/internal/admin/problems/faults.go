@@ -40,6 +40,8 @@ type Fault struct {
 	Explained bool
 	// Tentative means that the fault must not join a message before its Hold has passed.
 	Tentative bool
+	// Status is that of a service's latest errors or refusals, or its class, such as 4. It is 0 for other faults.
+	Status uint32
 	// Hang means that a failing service's requests stay unanswered.
 	Hang bool
 	// Unproxied means that the service's requests go to no backend, so a plugin's response shows its recovery.
@@ -62,8 +64,11 @@ func (f *Fault) IsStoreOutage() bool { return check(f.Check) == storeUnwritable 
 // IsFailingService reports whether the fault is that a service's requests get 5xx, or hang.
 func (f *Fault) IsFailingService() bool { return check(f.Check) == failingService }
 
-// IsLostRoute reports whether the fault is that a route's requests no longer reach it. The operator may have meant
-// that, so it is posted only once.
+// IsRefusal reports whether the fault is that a service's requests get 4xx.
+func (f *Fault) IsRefusal() bool { return check(f.Check) == refusingService }
+
+// IsLostRoute reports whether the fault is that a write keeps the clients of a route or a certificate out. The operator
+// may have meant that, so it is posted only once.
 func (f *Fault) IsLostRoute() bool { return check(f.Check) == unroutedRequests }
 
 // Route returns the ID of the route to which a service's fault is limited, or "".

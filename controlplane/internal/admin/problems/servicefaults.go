@@ -24,11 +24,12 @@ const (
 func (c *Checker) judgeTraffic(nodes []*nodelist.NodeInfo) *harm.Report {
 	c.writes.update(c.o.Store)
 	return harm.Judge(harm.Evidence{
-		Traffic: c.o.Traffic,
-		Stalled: stalledRequests(nodes),
-		MayWait: c.mayWait,
-		IsNew:   c.isNew,
-		Writes:  c.writes.timesOf,
+		Traffic:   c.o.Traffic,
+		Stalled:   stalledRequests(nodes),
+		Losses:    reportedLosses(nodes),
+		MayWait:   c.mayWait,
+		IsNew:     c.isNew,
+		ServiceOf: func(route string) string { return text(c.readEntity(ref{kindRoutes, route}), "service.id") },
 	})
 }
 
@@ -43,13 +44,15 @@ func stalledRequests(nodes []*nodelist.NodeInfo) (list []nodereport.Stalled) {
 	return list
 }
 
-// readService returns nil if the service is missing or unreadable.
-func (c *Checker) readService(id string) (service schema.Object) {
+func (c *Checker) readService(id string) schema.Object { return c.readEntity(ref{kindServices, id}) }
+
+// readEntity returns nil if the entity is missing or unreadable.
+func (c *Checker) readEntity(r ref) (o schema.Object) {
 	_ = c.o.Store.ViewCached(func(tx store.Tx) error { // the check of all entities logs an error
-		service = (&search{tx: tx}).read(ref{kindServices, id})
+		o = (&search{tx: tx}).read(r)
 		return nil
 	})
-	return service
+	return o
 }
 
 // mayWait reports whether a service has one of the tags that turn off aborted_requests.
@@ -65,12 +68,12 @@ func (c *Checker) isNew(id string) bool {
 
 // checkVerdicts adds a problem for each verdict whose entities exist, and do not allow it with a tag.
 func (q *search) checkVerdicts(verdicts []harm.Verdict, writes *recentWrites) {
+	q.checkLosses(verdicts, writes)
 	for i := range verdicts {
 		v := &verdicts[i]
 		var p *Problem
 		switch {
-		case isLostRoute(v):
-			p = q.describeLostRoute(v, writes)
+		case v.Kind == harm.Lost:
 		case v.Kind == harm.Refusing && v.Route != "" && writes.ofVerdict(v, q.read(ref{kindServices, v.Service})) == nil:
 			// One client or scanner can make all the requests of a small route.
 		default:
@@ -83,8 +86,6 @@ func (q *search) checkVerdicts(verdicts []harm.Verdict, writes *recentWrites) {
 		}
 	}
 }
-
-func isLostRoute(v *harm.Verdict) bool { return v.Kind == harm.Unrouted || v.Kind == harm.Untrusted }
 
 // describeHarm returns the problem of a service, or nil. A route is its Related, so that all requests have the same checks.
 func (q *search) describeHarm(v *harm.Verdict) *Problem {
@@ -143,41 +144,21 @@ func describeVerdict(v *harm.Verdict) string {
 	return share + " failed with " + statusName(v.Status)
 }
 
-// describeLostRoute returns the problem of a route that may no longer exist, or nil.
-func (q *search) describeLostRoute(v *harm.Verdict, writes *recentWrites) *Problem {
-	r := ref{kindRoutes, v.Route}
-	route := q.label(r)
-	if route.ID == "" {
-		route = labelOf(q.kinds.ByKind(kindRoutes), v.Route, writes.deletedRoute(v.Route))
-	}
-
-	after := writes.ofVerdict(v, nil)
-	if route.ID == "" || after == nil || route.allows(unroutedRequests) || q.label(ref{kindServices, v.Service}).allows(unroutedRequests) {
-		return nil
-	}
-
-	const format = "its successes stopped after revision %d, and %s since"
-	if v.Kind == harm.Unrouted {
-		return unroutedRequests.at(q.locate(r, route).Entity, format, after[0].Revision, plural(v.Requests, "request")+" have matched no route")
-	}
-
-	p := unroutedRequests.at(q.locate(r, route).Entity, format, after[0].Revision, plural(v.Requests, "TLS handshake")+" have failed")
-	p.Fix = "If it still has users, give its host a certificate that they trust."
-	return p
-}
-
 func (l label) allows(c check) bool { return slices.Contains(l.tags, allowTag+string(c)) }
 
 // faultOfVerdict returns the fault of a problem that has a verdict.
 func faultOfVerdict(p *Problem) Fault {
 	v := p.verdict
+	problem := *p
+	problem.errorIf(v.Percent > failingError) // also between two bursts of errors
 	return Fault{
-		Problem:   *p,
+		Problem:   problem,
 		Key:       p.faultKey(),
 		Hold:      serviceHold,
 		Harm:      max(WarningHarm, v.Percent),
 		Began:     v.Began,
 		Tentative: v.Tentative,
+		Status:    v.Status,
 		Hang:      v.Kind == harm.Hanging,
 		Unproxied: v.Unproxied,
 	}
@@ -204,14 +185,14 @@ func (c *Checker) writesOf(f *Fault) []*Write {
 	if f.verdict == nil { // a round finds a fault up to one interval late
 		return c.writes.since([]touch{{touchesEntity, f.Entity.ID}}, f.Began.Add(-MonitorInterval), f.Began)
 	}
+	if f.verdict.Kind == harm.Lost {
+		return c.writes.ofLoss(f.verdict.Loss)
+	}
 	return c.writes.ofVerdict(f.verdict, c.readService(f.verdict.Service))
 }
 
 // ofVerdict is like since. service is the verdict's, or nil.
 func (w *recentWrites) ofVerdict(v *harm.Verdict, service schema.Object) []*Write {
 	touches := touchesOfService(v.Service, service, cmp.Or(v.Route, v.MainRoute))
-	if isLostRoute(v) {
-		touches = touchesOfLostRoute(v.Subject, v.Kind)
-	}
 	return w.since(touches, v.Began.Add(-harm.Precision), v.Began.Add(harm.Precision))
 }

@@ -20,6 +20,8 @@ const (
 	refusingRequests = 5
 	// statusClientClosed is logged for a client that disconnects before the response.
 	statusClientClosed = 499
+	// worksNow ends the message of a service whose errors have stopped.
+	worksNow = ", but the latest requests succeed"
 )
 
 // statusCounts counts responses by status, or by class as in traffic.Cell.
@@ -29,8 +31,14 @@ type statusCounts map[uint32]int
 func (q *search) checkAverages(judged *harm.Report) {
 	hasVerdict := map[identity]bool{}
 	for _, p := range q.found {
-		if p.verdict != nil {
-			hasVerdict[p.identity()] = true
+		if p.verdict == nil {
+			continue
+		}
+
+		hasVerdict[p.identity()] = true
+		if p.verdict.EachMinute && p.Severity == Error && judged.WorksNow(p.Entity.ID) { // that verdict outlasts a repair by a minute
+			p.Severity = Warning
+			p.Message += worksNow
 		}
 	}
 
@@ -47,10 +55,11 @@ func (q *search) checkAverages(judged *harm.Report) {
 		if n, codes := counts.class(5); 100*n > failingWarning*total && !isJudged(failingService) {
 			p := q.add(failingService, service, "%d%% of %s failed with %s", 100*n/total, plural(total, "request"), codes)
 			recovered := judged.HasRecovered(&harm.Verdict{Subject: harm.Subject{Service: id}, Kind: harm.Failing})
-			if recovered {
-				p.Message += " in the last 5 minutes, but it works again"
+			works := recovered || judged.WorksNow(id)
+			if works {
+				p.Message += " in the last 5 minutes" + worksNow
 			}
-			p.errorIf(100*n > failingError*total && !recovered)
+			p.errorIf(100*n > failingError*total && !works)
 		}
 		if n, _ := counts.class(4); total >= refusingRequests && 100*n >= refusingPercent*total && !isJudged(refusingService) {
 			q.reportClientErrors(service, counts, total)

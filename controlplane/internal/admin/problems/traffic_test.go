@@ -37,6 +37,41 @@ func TestAnOutageIsListedFirstAndAtOnce(t *testing.T) {
 	})
 }
 
+func TestARepairIsListedAtOnce(t *testing.T) {
+	t.Parallel()
+	for _, outage := range []time.Duration{time.Minute, 10 * time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newChecker(t)
+			put(t, c, "services s {}")
+			var sequence uint64
+			serve := func(status uint32, period time.Duration) {
+				for range period / time.Second {
+					sequence++
+					cell := traffic.Cell{Key: traffic.Key{Service: "s", Route: "r"}, Statuses: []traffic.Count{{Of: status, N: 3}}}
+					c.o.Traffic.Add("n", "p", []traffic.Slice{{Sequence: sequence, Cells: []traffic.Cell{cell}}})
+					time.Sleep(time.Second)
+				}
+			}
+			expect := func(when, severity string, works bool) {
+				found := list(t, c).Problems
+				if len(found) != 1 || found[0].Severity != severity || strings.HasSuffix(found[0].Message, worksNow) != works {
+					t.Errorf("%s an outage of %s: got %v, want one %s", when, outage, found, severity)
+				}
+			}
+
+			serve(200, time.Minute)
+			serve(502, outage)
+			expect("during", Error, false)
+			for range 30 {
+				serve(200, 3*time.Second)
+				expect("after", Warning, true)
+			}
+			serve(502, 2*time.Second)
+			expect("on the return of", Error, false)
+		})
+	}
+}
+
 func TestClientsThatGiveUpAreNotRefused(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

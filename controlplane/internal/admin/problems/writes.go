@@ -11,7 +11,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/harm"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -57,10 +56,10 @@ const (
 	touchesHost
 	// touchesWorkspace is a plugin that runs on all requests of the workspace with the ID.
 	touchesWorkspace
-	// touchesMatching is the route or service with the ID itself. Without an ID, it is a listener.
+	// touchesMatching is the route or service with the ID itself.
 	touchesMatching
-	// touchesTLS is anything that takes part in a client's handshake.
-	touchesTLS
+	// touchesListeners is a listener, or a CA certificate that one may trust.
+	touchesListeners
 )
 
 // recentWrites indexes the revisions of the last writeLife that operators and the Kubernetes controller have written.
@@ -70,8 +69,8 @@ type recentWrites struct {
 	at store.Position
 	// byTouch has the oldest write first.
 	byTouch map[touch][]*Write
-	// deletedRoutes has what labelOf needs, by ID.
-	deletedRoutes map[string]schema.Object
+	// deleted has what labelOf needs of routes, services and certificates.
+	deleted map[ref]schema.Object
 }
 
 // update reads the revisions since the last call. A revision that cannot be read is never named, so errors are ignored.
@@ -85,7 +84,7 @@ func (w *recentWrites) update(st store.Store) {
 		if w.byTouch == nil || !store.SameHistory(w.at, head) || head.Revision < w.at.Revision {
 			w.at = store.Position{}
 			w.byTouch = map[touch][]*Write{}
-			w.deletedRoutes = map[string]schema.Object{}
+			w.deleted = map[ref]schema.Object{}
 		}
 
 		w.readBack(tx, oldest)
@@ -94,7 +93,7 @@ func (w *recentWrites) update(st store.Store) {
 	})
 
 	maps.DeleteFunc(w.byTouch, func(_ touch, list []*Write) bool { return list[len(list)-1].at.Before(oldest) })
-	maps.DeleteFunc(w.deletedRoutes, func(id string, _ schema.Object) bool { return w.byTouch[touch{touchesMatching, id}] == nil })
+	maps.DeleteFunc(w.deleted, func(r ref, _ schema.Object) bool { return w.byTouch[touch{touchesEntity, r.id}] == nil })
 }
 
 // readBack goes from the newest revision to the last one that is known, or to the first that is too old.
@@ -151,8 +150,9 @@ func (w *recentWrites) index(tx store.Tx, set *store.ChangeSet, found map[touch]
 				addTouches(tx, ref{change.Kind, change.ID}, body, add)
 			}
 		}
-		if change.Kind == kindRoutes && change.Op == store.Delete {
-			w.deletedRoutes[strings.Clone(change.ID)] = schema.Peek(slices.Clone(change.Before), schema.WorkspaceID, "name", "service", "tags")
+		if change.Op == store.Delete && slices.Contains([]string{kindRoutes, kindServices, kindCertificates}, change.Kind) {
+			r := ref{strings.Clone(change.Kind), strings.Clone(change.ID)}
+			w.deleted[r] = schema.Peek(slices.Clone(change.Before), schema.WorkspaceID, "name", "service", "tags")
 		}
 	}
 }
@@ -196,13 +196,9 @@ func addTouches(tx store.Tx, r ref, body []byte, add func(touchScope, string)) {
 		add(touchesRouteOf, service)
 	case r.kind == kindServices:
 		add(touchesMatching, r.id)
-	case r.kind == kindListeners:
-		add(touchesMatching, "")
-		add(touchesTLS, "")
-	case r.kind == kindCertificates, r.kind == kindCACertificates:
-		add(touchesTLS, "")
+	case r.kind == kindListeners, r.kind == kindCACertificates:
+		add(touchesListeners, "")
 	case r.kind == kindSNIs:
-		add(touchesTLS, "")
 		add(touchesEntity, text(o, "certificate.id"))
 	case r.kind == kindUpstreams:
 		add(touchesHost, text(o, schema.WorkspaceID)+text(o, "name"))
@@ -250,27 +246,11 @@ func (w *recentWrites) since(touches []touch, from, to time.Time) []*Write {
 	return nil
 }
 
-// deletedRoute returns nil unless a recent write has deleted the route.
-func (w *recentWrites) deletedRoute(id string) schema.Object {
+// deletedEntity returns nil unless a recent write has deleted the route, service or certificate.
+func (w *recentWrites) deletedEntity(r ref) schema.Object {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.deletedRoutes[id]
-}
-
-// timesOf is harm.Evidence.Writes.
-func (w *recentWrites) timesOf(route harm.Subject, kind harm.Kind) (times []time.Time) {
-	for _, write := range w.find(touchesOfLostRoute(route, kind)) {
-		times = append(times, write.at)
-	}
-	return times
-}
-
-// touchesOfLostRoute returns what can make a route harm.Unrouted or harm.Untrusted.
-func touchesOfLostRoute(route harm.Subject, kind harm.Kind) []touch {
-	if kind == harm.Untrusted {
-		return []touch{{scope: touchesTLS}}
-	}
-	return []touch{{touchesMatching, route.Route}, {touchesMatching, route.Service}, {touchesMatching, ""}}
+	return w.deleted[r]
 }
 
 // touchesOfService returns what serves the requests of a service, or of one of its routes unless route is "".

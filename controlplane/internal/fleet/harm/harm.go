@@ -19,10 +19,8 @@ const (
 	Hanging
 	// Refusing means that a service that worked now responds to its clients with 4xx.
 	Refusing
-	// Unrouted means that since a write, a route's requests match no route.
-	Unrouted
-	// Untrusted means that since a write, the TLS handshakes of a route's clients fail.
-	Untrusted
+	// Lost means that since a write, a route's requests match no route, or the handshakes for a certificate's names fail.
+	Lost
 )
 
 // Subject is a service, or one route if Route is set. A route may have no service. Both are IDs.
@@ -48,6 +46,8 @@ type Verdict struct {
 	Unproxied bool
 	// MainRoute is the ID of the route that has most of a service's harmed requests while another route works, or "".
 	MainRoute string
+	// Loss is set in place of Subject if Kind is Lost.
+	Loss *nodereport.Loss
 }
 
 // Precision is that of Verdict.Began: an interval, and the delay of a node's report.
@@ -56,14 +56,15 @@ const Precision = resolution + 2*time.Second
 // Evidence is what Judge reads.
 type Evidence struct {
 	Traffic *traffic.Store
-	// Stalled has the current reports of all nodes.
+	// Stalled and Losses have the current reports of all nodes.
 	Stalled []nodereport.Stalled
+	Losses  []nodereport.Loss
 	// MayWait reports whether the operator has said that a service's unanswered requests are normal.
 	MayWait func(service string) bool
 	// IsNew reports whether a service was created in the last minutes.
 	IsNew func(service string) bool
-	// Writes returns the times of the recent writes that may have made a route Unrouted or Untrusted, the oldest first.
-	Writes func(route Subject, kind Kind) []time.Time
+	// ServiceOf returns the service that a route has now, or "".
+	ServiceOf func(route string) string
 }
 
 // Report is the state of all services at one time.
@@ -74,85 +75,92 @@ type Report struct {
 	evidence Evidence
 	now      time.Time
 	services map[string]*serviceSummary
-	// unmatched has the requests that matched no route, and handshakes the failed ones. Both count as refused.
-	unmatched, handshakes history
+	// servicesOf has the services under which each route had requests in the window.
+	servicesOf map[string][]string
+	// outages has the routes that fail while their service works. The service is judged without them.
+	outages map[Subject]bool
 }
 
 // Judge reads the last minutes of all services, and the last hour of those for which that may matter.
 func Judge(e Evidence) *Report {
-	r := &Report{evidence: e, now: time.Now(), services: map[string]*serviceSummary{}}
+	r := &Report{evidence: e, now: time.Now(), services: map[string]*serviceSummary{}, servicesOf: map[string][]string{}, outages: map[Subject]bool{}}
 	r.summarize()
 
-	suspects := r.readSuspects()
-	verdicts := map[Subject]Verdict{}
-	for subject, h := range suspects {
-		if v := h.judge(r.now); v.Kind != 0 {
-			v.Subject = subject
-			verdicts[subject] = v
-		}
-	}
-
-	r.attribute(verdicts, suspects)
-	r.judgeLostRoutes(Unrouted, &r.unmatched)
-	r.judgeLostRoutes(Untrusted, &r.handshakes)
+	histories := r.read(r.suspects())
+	r.judgeRoutes(histories)
+	r.judgeServices(histories)
+	r.judgeLosses()
 	return r
 }
 
-// readSuspects returns the histories of the services and routes that show signs of harm.
-func (r *Report) readSuspects() map[Subject]*history {
-	suspects := map[Subject]*history{}
+// suspects returns the services and routes that show signs of harm, and the services of those routes.
+func (r *Report) suspects() map[Subject]*summary {
+	suspects := map[Subject]*summary{}
+	for id, service := range r.services {
+		if id == "" {
+			continue
+		}
+		if service.isSuspect() {
+			suspects[Subject{Service: id}] = &service.summary
+		}
+		for _, s := range service.routes {
+			if service.mayHaveLost(s, len(r.servicesOf[s.id]) > 1) {
+				suspects[Subject{id, s.id}] = &s.summary
+				suspects[Subject{Service: id}] = &service.summary
+			}
+		}
+	}
+	return suspects
+}
+
+// read returns the histories of some subjects.
+func (r *Report) read(subjects map[Subject]*summary) map[Subject]*history {
+	all := map[Subject]*history{}
 	byPeriod := map[time.Duration]map[Subject]*history{window: {}, traffic.MaxWindow: {}}
-	add := func(subject Subject, s *summary) {
+	for subject, s := range subjects {
 		h := &history{}
 		if s.hasWaits() && !r.evidence.MayWait(subject.Service) {
 			h.routes = map[string]*route{}
 			h.isPart = subject.Route != ""
 			h.isNew = func() bool { return r.evidence.IsNew(subject.Service) }
 		}
-		suspects[subject] = h
+		all[subject] = h
 		byPeriod[s.periodToRead()][subject] = h
 	}
 
-	for id, service := range r.services {
-		if id == "" {
-			continue
-		}
-		if service.isSuspect() {
-			add(Subject{Service: id}, &service.summary)
-		}
-		for _, s := range service.routes {
-			if service.mayHaveLost(s) {
-				add(Subject{id, s.id}, &s.summary)
-			}
-		}
-	}
-
 	for _, s := range r.evidence.Stalled {
-		suspects[Subject{Service: s.Service}].addStalled(s)
-		suspects[Subject{s.Service, s.Route}].addStalled(s)
+		if !r.outages[Subject{s.Service, s.Route}] {
+			all[Subject{Service: s.Service}].addStalled(s)
+			all[Subject{s.Service, s.Route}].addStalled(s)
+		}
 	}
 	for period, histories := range byPeriod {
-		r.read(period, histories)
+		if len(histories) > 0 {
+			r.evidence.Traffic.EachOf(r.now.Add(-period), r.now.Add(time.Second), func(k traffic.Key) traffic.Reader { return r.readerOf(k, histories) })
+		}
 	}
-	return suspects
+	return all
 }
 
-// read fills histories with the traffic of the last period.
-func (r *Report) read(period time.Duration, histories map[Subject]*history) {
-	if len(histories) == 0 {
-		return
+// readerOf returns the histories to which a series belongs, or nil. A route that has moved takes its past along.
+func (r *Report) readerOf(k traffic.Key, histories map[Subject]*history) traffic.Reader {
+	pairOf := func(service string) (p historyPair) {
+		if k.Route != "" {
+			p.route = histories[Subject{service, k.Route}]
+		}
+		if !r.outages[Subject{service, k.Route}] {
+			p.service = histories[Subject{Service: service}]
+		}
+		return p
 	}
 
-	r.evidence.Traffic.EachOf(r.now.Add(-period), r.now.Add(time.Second), func(k traffic.Key) traffic.Reader {
-		readers := historyPair{service: histories[Subject{Service: k.Service}]}
-		if k.Route != "" {
-			readers.route = histories[Subject{k.Service, k.Route}]
+	own := pairOf(k.Service)
+	for _, other := range r.servicesOf[k.Route] {
+		if other != k.Service && pairOf(other).orNil() != nil && r.evidence.ServiceOf(k.Route) == other {
+			return movedRoute{from: own, to: pairOf(other)}
 		}
-		if readers == (historyPair{}) {
-			return nil
-		}
-		return readers
-	})
+	}
+	return own.orNil()
 }
 
 // judge returns the worst verdict, or the zero value.

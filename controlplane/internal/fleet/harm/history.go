@@ -39,6 +39,23 @@ type interval struct {
 // historyPair reads a series into the histories of its service and its route. Either may be nil.
 type historyPair struct{ service, route *history }
 
+func (p historyPair) orNil() traffic.Reader {
+	if p == (historyPair{}) {
+		return nil
+	}
+	return p
+}
+
+// movedRoute reads a route's series under its former service. The failures stay with that service.
+type movedRoute struct{ from, to historyPair }
+
+func (m movedRoute) Read(start time.Time, c *traffic.Cell) {
+	m.from.Read(start, c)
+	if t := tallyOf(c); t.harmed() == 0 {
+		m.to.Read(start, c)
+	}
+}
+
 func (p historyPair) Read(start time.Time, c *traffic.Cell) {
 	t := tallyOf(c)
 	for _, h := range [...]*history{p.service, p.route} {

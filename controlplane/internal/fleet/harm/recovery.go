@@ -8,6 +8,18 @@ func (r *Report) Succeeds(service string) bool {
 	return s != nil && s.all.proxied() > 0
 }
 
+// WorksNow reports whether a service's latest requests have succeeded. Unlike a recovery, that need not have lasted.
+func (r *Report) WorksNow(service string) bool {
+	s := r.services[service]
+	if s == nil || s.stalled > 0 {
+		return false
+	}
+	if s.lastProxied == 0 && s.all.failedTries == 0 && s.lastOK > s.lastHarmed { // Lua code may respond to all
+		return s.latest.harmed() == 0
+	}
+	return s.lastProxied > s.lastHarmed
+}
+
 // MayHaveRecovered reports whether the subject of an earlier verdict has successes, and no sign of trouble but what
 // its clients may cause. The verdict needs only its Subject, Kind and Unproxied.
 func (r *Report) MayHaveRecovered(from *Verdict) bool {

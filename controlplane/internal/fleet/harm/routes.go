@@ -1,6 +1,7 @@
 package harm
 
 import (
+	"maps"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
@@ -10,7 +11,7 @@ import (
 const outagePercent = 100 * lossesPerSuccess / (lossesPerSuccess + 1)
 
 // mayHaveLost reports whether the history of a route is worth reading: most of its requests are lost, and another route works.
-func (s *serviceSummary) mayHaveLost(route *routeSummary) bool {
+func (s *serviceSummary) mayHaveLost(route *routeSummary, hasMoved bool) bool {
 	if !route.isSingle() || s.all.ok == route.all.ok {
 		return false
 	}
@@ -21,12 +22,12 @@ func (s *serviceSummary) mayHaveLost(route *routeSummary) bool {
 	if route.stalled >= minChanged {
 		return true
 	}
-	if route.all.lost() == route.all.refused && route.all.ok == 0 { // only a scanner may know it
+	if route.all.lost() == route.all.refused && route.all.ok == 0 && !hasMoved { // only a scanner may know it
 		return false
 	}
 	for _, t := range []tally{route.all, route.recent, route.latest} {
 		if t.lost() > lossesPerSuccess*t.proxied() {
-			return route.all.lost() >= minChanged
+			return route.all.lost() >= sampleErrors
 		}
 	}
 	return false
@@ -35,32 +36,49 @@ func (s *serviceSummary) mayHaveLost(route *routeSummary) bool {
 // isSingle reports whether the summary is that of one route.
 func (s *routeSummary) isSingle() bool { return s.id != "" && s.id != traffic.Overflow }
 
-// attribute sets Verdicts, so that each harm is reported once: for its routes if the service mostly works, and
-// otherwise for the service.
-func (r *Report) attribute(verdicts map[Subject]Verdict, histories map[Subject]*history) {
-	unread := map[Subject]*history{}
-	for subject := range verdicts {
-		if service := (Subject{Service: subject.Service}); histories[service] == nil {
-			histories[service] = &history{}
-			unread[service] = histories[service]
+// judgeRoutes adds the verdicts on the routes that fail while their service mostly works.
+func (r *Report) judgeRoutes(histories map[Subject]*history) {
+	for subject, h := range histories {
+		if subject.Route == "" {
+			continue
 		}
-	}
-	r.read(window, unread)
-
-	outages := map[string][]*Verdict{}
-	for subject, v := range verdicts {
-		if subject.Route != "" && v.isOutage(histories[subject], histories[Subject{Service: subject.Service}], r.now) {
-			outages[subject.Service] = append(outages[subject.Service], &v)
-			r.Verdicts = append(r.Verdicts, v)
-		}
-	}
-
-	for subject, v := range verdicts {
-		if subject.Route != "" || v.isExplainedBy(outages[subject.Service], histories, r.now) {
+		v := h.judge(r.now)
+		if v.Kind == 0 {
 			continue
 		}
 
-		if route := r.services[subject.Service].mainRoute(&v); route != nil {
+		v.Subject = subject
+		own := sumBetween(h.intervals, v.Began.Truncate(resolution), r.now)
+		r.outages[subject] = v.isOutage(h, histories[Subject{Service: subject.Service}], r.services[subject.Service].lastProxied, r.now)
+		if r.outages[subject] && v.lostOf(&own) >= minChanged {
+			r.Verdicts = append(r.Verdicts, v)
+		}
+	}
+}
+
+// judgeServices adds the verdicts on the rest of the services' requests. A route's errors are thus reported once, and
+// do not make a later fault of its service look older and milder than it is.
+func (r *Report) judgeServices(histories map[Subject]*history) {
+	withOutages := map[Subject]*summary{}
+	for route, isOutage := range r.outages {
+		if isOutage {
+			withOutages[Subject{Service: route.Service}] = &r.services[route.Service].summary
+		}
+	}
+	maps.Copy(histories, r.read(withOutages))
+
+	for subject, h := range histories {
+		service := r.services[subject.Service]
+		if subject.Route != "" || !service.isSuspect() {
+			continue
+		}
+		v := h.judge(r.now)
+		if v.Kind == 0 {
+			continue
+		}
+
+		v.Subject = subject
+		if route := service.mainRoute(&v); route != nil && !r.outages[Subject{subject.Service, route.id}] {
 			if route.outages.hasEnded() { // the service's share takes minutes to fall
 				continue
 			}
@@ -99,15 +117,13 @@ func (f *outageFinder) add(at int64, t *tally) {
 func (f *outageFinder) hasEnded() bool { return f.found && f.losses == 0 }
 
 // isOutage reports whether a route has lost most of its requests at a time when its service has mostly worked.
-func (v *Verdict) isOutage(route, service *history, now time.Time) bool {
-	from := v.startInWindow(now)
+// lastProxied is the time of the backend's last success, in Unix seconds.
+func (v *Verdict) isOutage(route, service *history, lastProxied int64, now time.Time) bool {
+	from := now.Add(-min(window, now.Sub(v.Began))) // every history has the window
 	own := sumBetween(route.intervals, from, now)
-	lost := v.lossesIn(&own)
-	if v.Tentative {
-		lost += v.Requests
-	}
+	lost := v.lostOf(&own)
 	isMostlyLost := v.Percent >= outagePercent || lost > lossesPerSuccess*own.ok // Percent may count 4xx responses too
-	if v.EachMinute || lost < minChanged || !isMostlyLost {
+	if v.EachMinute || !isMostlyLost {
 		return false
 	}
 
@@ -118,33 +134,22 @@ func (v *Verdict) isOutage(route, service *history, now time.Time) bool {
 	}
 	meanwhile := sumBetween(service.intervals, from.Add(resolution), end)
 	if v.Kind == Refusing {
-		return meanwhile.ok > lost
+		return meanwhile.ok > lost || (meanwhile.ok > 0 && !meanwhile.isMostlyRefused())
+	}
+
+	// The backend may have died since.
+	if died := time.Unix(lastProxied, 0).Truncate(resolution); died.Before(end) {
+		meanwhile = sumBetween(service.intervals, from.Add(resolution), died)
 	}
 	return meanwhile.proxied() > max(lost, v.lossesIn(&meanwhile))
 }
 
-// startInWindow returns the start of the part of a verdict that every history has.
-func (v *Verdict) startInWindow(now time.Time) time.Time {
-	return now.Add(-min(window, now.Sub(v.Began)))
-}
-
-// isExplainedBy reports whether most of the requests of a service's verdict are those of the outages of its routes.
-func (v *Verdict) isExplainedBy(outages []*Verdict, histories map[Subject]*history, now time.Time) bool {
-	explained := 0
-	for _, outage := range outages {
-		if outage.Young && !v.Young {
-			continue
-		}
-		if outage.Tentative && v.Tentative {
-			return true
-		}
-
-		t := sumBetween(histories[outage.Subject].intervals, v.startInWindow(now), now)
-		explained += v.lossesIn(&t)
+// lostOf is like lossesIn for the verdict's own subject, and includes the requests that still wait.
+func (v *Verdict) lostOf(own *tally) int {
+	if v.Tentative {
+		return v.lossesIn(own) + v.Requests
 	}
-
-	all := sumBetween(histories[v.Subject].intervals, v.startInWindow(now), now)
-	return 2*explained > v.lossesIn(&all)
+	return v.lossesIn(own)
 }
 
 // mainRoute returns the route for Verdict.MainRoute, or nil.

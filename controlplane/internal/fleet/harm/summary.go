@@ -2,7 +2,6 @@ package harm
 
 import (
 	"iter"
-	"net/http"
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
@@ -38,19 +37,14 @@ type serviceSummary struct {
 
 type routeSummary struct {
 	summary
-	id  string
-	now int64
-	// firstOK is the time of the first success, or 0.
-	firstOK  int64
+	id       string
+	now      int64
 	statuses []traffic.Count
 	outages  outageFinder
 }
 
 func (r *Report) summarize() {
 	r.evidence.Traffic.EachOf(r.now.Add(-window), r.now.Add(time.Second), func(k traffic.Key) traffic.Reader {
-		if k.Service == "" && k.Route == "" {
-			return (*unmatchedReader)(r)
-		}
 		return r.summaryOf(k.Service, k.Route)
 	})
 
@@ -79,24 +73,11 @@ func (r *Report) summaryOf(service, route string) *routeSummary {
 	routes := r.services[service].routes
 	if routes[route] == nil {
 		routes[route] = &routeSummary{id: route, now: r.now.Unix()}
+		if routes[route].isSingle() {
+			r.servicesOf[route] = append(r.servicesOf[route], service)
+		}
 	}
 	return routes[route]
-}
-
-// unmatchedReader reads the series of what has no route.
-type unmatchedReader Report
-
-func (r *unmatchedReader) Read(start time.Time, c *traffic.Cell) {
-	for _, status := range c.Statuses {
-		if status.Of == http.StatusNotFound || status.Of == http.StatusInternalServerError { // a stream gets 500
-			r.unmatched.add(start, tally{refused: int(status.N)})
-		}
-	}
-	for _, failure := range c.Failures {
-		if failure.Of == traffic.TLSFailed {
-			r.handshakes.add(start, tally{refused: int(failure.N)})
-		}
-	}
 }
 
 func (s *routeSummary) Read(start time.Time, c *traffic.Cell) {
@@ -115,9 +96,6 @@ func (s *routeSummary) Read(start time.Time, c *traffic.Cell) {
 	s.outages.add(at, &t)
 	s.slowResponses += max(0, countWaits(c.Upstream, sketch.Bucket(stallTime), sketch.Buckets)-t.abandoned-t.harmed())
 
-	if t.ok > 0 && s.firstOK == 0 {
-		s.firstOK = at
-	}
 	if t.ok > 0 {
 		s.lastOK = at
 	}
