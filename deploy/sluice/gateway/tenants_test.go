@@ -25,7 +25,7 @@ var operatorPlugins = map[string]string{
 		"model":{"provider":"openai","name":"m","options":{"upstream_url":"http://localhost:$PROVIDER/chat"}}}]}`,
 	"upstream-oauth": `{"oauth":{"token_endpoint":"http://127.0.0.1:$PROVIDER/token","client_id":"c","client_secret":"{vault://env/operator-key}"},
 		"behavior":{"upstream_access_token_header_name":"X-Key"}}`,
-	"request-transformer-advanced": `{"add":{"headers":["{vault://env/operator-entry}","X-Plain:from $(headers.apikey)"],"querystring":["{vault://env/operator-entry}"]}}`,
+	"request-transformer-advanced": `{"add":{"headers":["{vault://env/operator-entry}","X-Plain:from $(headers.host)"],"querystring":["{vault://env/operator-entry}"]}}`,
 	"pre-function": `{"access":["local k = kong.vault.get('{vault://env/operator-key}') kong.service.request.set_header('X-Key', k) ` +
 		`kong.service.request.set_path('/bot' .. k)"]}`,
 }
