@@ -147,6 +147,14 @@ func (c *ControlPlane) generatedIdentity(ctx context.Context, prefix string) (*t
 	return id, nil
 }
 
+// uiListeners returns the addresses of admin_gui_listen that are open. Another program may have a default port.
+func (c *ControlPlane) uiListeners() (open []settings.Listener) {
+	for _, l := range c.managerListeners {
+		open = append(open, l.Setting)
+	}
+	return open
+}
+
 // newManagerHandler returns the handler for admin_gui_listen.
 func (c *ControlPlane) newManagerHandler() (http.Handler, error) {
 	o := manager.Options{

@@ -202,7 +202,7 @@ func TestSessionsEnd(t *testing.T) {
 
 func TestSessionsResistCSRF(t *testing.T) {
 	t.Parallel()
-	for url, refusal := range map[string]int{"": 401, "*": 401, "http://example.com": 403} {
+	for url, refusal := range map[string]int{"": 403, "*": 401, "http://example.com": 403} {
 		b := openLoginPlane(t, "basic-auth", "--admin_gui_url="+url).browser()
 		b.logIn(200, "kong_admin:root")
 		b.send(200, "GET /services", "Origin", "http://example.com")

@@ -12,8 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/net/publicsuffix"
-
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/shared/serverblock/listen"
 )
 
@@ -35,7 +34,7 @@ func (c *ControlPlane) refuseRebinding(l listen.HTTP, next http.Handler) http.Ha
 	own := c.ownNames()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name, port := splitHost(r.Host)
-		if port != address.Port || own[name] || !isUnderPublicSuffix(name) {
+		if port != address.Port || own[name] || !rest.IsRegistrable(name) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -80,16 +79,4 @@ func splitHost(host string) (name string, port int) {
 	u := url.URL{Host: host}
 	port, _ = strconv.Atoi(cmp.Or(u.Port(), "80")) // one that is too large is no listener's
 	return strings.ToLower(strings.TrimRight(u.Hostname(), ".")), port
-}
-
-// isUnderPublicSuffix reports whether anyone could own a name, unlike "sluice", "admin.sluice.svc" or an address.
-func isUnderPublicSuffix(name string) bool {
-	dot := strings.LastIndexByte(name, '.')
-	if dot < 0 {
-		return false
-	}
-
-	// Only the top-level domain is looked up, because a private suffix such as github.io is not marked as ICANN's.
-	_, isICANN := publicsuffix.PublicSuffix("_" + name[dot:])
-	return isICANN
 }

@@ -87,7 +87,8 @@ func TestRebindingIsRefused(t *testing.T) {
 		"--admin_gui_url=http://localhost:8002,https://UI.example.com/manager", "--admin_gui_api_url=http://api.example.com:8001")
 
 	for name := range strings.FieldsSeq(`page.example.com PAGE.Example.COM. example.com page.co.uk page.github.io github.io page.co.za a.b.ck
-		page.xn--p1ai 127.0.0.1.example.com localhost.example.com a.ui.example.com gateway.example.org.example.com comment.example.net`) {
+		page.xn--p1ai 127.0.0.1.example.com localhost.example.com a.ui.example.com gateway.example.org.example.com comment.example.net
+		page.8.b.d.0.1.0.0.2.ip6.arpa 2.0.192.in-addr.arpa page.4.4.e164.arpa home.arpa.example.com`) {
 		checkRebinding(t, listeners, name+":PORT", true)
 		checkRebinding(t, listeners, name, false)
 		checkRebinding(t, listeners, name+":8443", false)
@@ -95,7 +96,9 @@ func TestRebindingIsRefused(t *testing.T) {
 
 	for name := range strings.FieldsSeq(`localhost a.localhost 127.0.0.1 [::1] [::ffff:127.0.0.1] 10.0.0.1 sluice app dev. demo_sluice_1.demo_default
 		admin.sluice.svc admin.sluice.svc.cluster.local host.docker.internal a.test gateway.example.org full.example.net
-		ui.example.com api.example.com. cluster.example.com`) {
+		ui.example.com api.example.com. cluster.example.com
+		gateway.home.arpa Gateway.Home.Arpa. home.arpa a.service.arpa resolver.arpa ipv4only.arpa
+		a.onion a.alt a.invalid a.example a.lan a.home a.corp a.localdomain`) {
 		checkRebinding(t, listeners, name+":PORT", false)
 	}
 }

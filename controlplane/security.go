@@ -178,11 +178,6 @@ func (c *ControlPlane) checkAdminListeners() error {
 		}
 	}
 
-	if len(c.s.Listeners("admin_listen")) > 0 && len(c.s.List("admin_gui_url")) == 0 && !c.s.Bool("enforce_rbac") {
-		c.log.Warn(
-			"the Admin API accepts any origin unless it is called as localhost, so a web page can change the configuration through another host name: set admin_gui_url or enforce_rbac",
-		)
-	}
 	if c.s.Bool("tls_certificate_verify") && !c.s.SingleProcess() {
 		c.log.Warn("tls_certificate_verify must also be set on every data plane, which is where certificates are verified")
 	}

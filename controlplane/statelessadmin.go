@@ -53,7 +53,8 @@ func (c *ControlPlane) forwardOnStandby(own http.Handler, token string) http.Han
 			Rewrite: func(p *httputil.ProxyRequest) {
 				p.Out.URL.Scheme = "http"
 				p.Out.URL.Host = leader
-				p.Out.URL.RawQuery = p.In.URL.RawQuery // ReverseProxy drops malformed parameters, which the leader must see to refuse them
+				p.Out.URL.RawQuery = p.In.URL.RawQuery                             // ReverseProxy drops malformed parameters, which the leader must see to refuse them
+				p.Out.Header["X-Forwarded-Host"] = p.In.Header["X-Forwarded-Host"] // the leader compares it with Origin
 				p.Out.Header.Set(headerForwarded, c.hostname)
 				if token != "" && p.Out.Header.Get(tokenHeader) == "" {
 					p.Out.Header.Set(tokenHeader, token)

@@ -2,6 +2,9 @@ package e2e
 
 import (
 	"context"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,10 +49,12 @@ func TestManager(t *testing.T) {
 	if (&client{t: t, base: "http://" + manager}).try("GET", "/assets/", nil).checkStatus(404) != nil {
 		testkit.Missing(t, "a control plane with the web UI; see make manager")
 	}
-	// A second control plane serves the UI under a path prefix and uses the expressions router. Its second
-	// address is not in admin_gui_url.
-	prefixed, unlisted := process.FreeAddress(), process.FreeAddress()
-	other := newCluster(t, 0, "--admin_gui_listen", prefixed+", "+unlisted, "--admin_gui_url", "http://"+prefixed+"/ui",
+	// A second control plane serves the UI under a path prefix and uses the expressions router. A proxy
+	// also serves it, on a port that is not in admin_gui_url.
+	prefixed := process.FreeAddress()
+	unlisted := httptest.NewServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: prefixed}))
+	t.Cleanup(unlisted.Close)
+	other := newCluster(t, 0, "--admin_gui_listen", prefixed, "--admin_gui_url", "http://"+prefixed+"/ui",
 		"--admin_gui_path", "/ui", "--router_flavor", "expressions")
 
 	// A third control plane requires admin tokens and has a custom Lua plugin.
@@ -88,7 +93,7 @@ func TestManager(t *testing.T) {
 		"E2E_BIN=" + bin, "JOIN_URL=http://" + joinUI, "JOIN_ADMIN_URL=" + sixth.base, "JOIN_PROXY_LISTEN=" + process.FreeAddress(),
 		"PROXY_TLS_URL=https://" + c.nodes[0].tls, "LOGIN_PLANES=" + startLoginPlanes(t),
 		"HTTPS_PLANE=" + startHTTPSPlane(t),
-		"UNLISTED_URL=http://" + unlisted + "/ui", "MANY_URL=http://" + largeUI, "MANY_ADMIN_URL=" + fourth.base,
+		"UNLISTED_URL=" + unlisted.URL + "/ui", "MANY_URL=http://" + largeUI, "MANY_ADMIN_URL=" + fourth.base,
 		"ROLLOUT_URL=http://" + staged, "ROLLOUT_ADMIN_URL=" + fifth.base, "ROLLOUT_PROXY_URLS=" + fifth.nodes[0].base + "," + fifth.nodes[1].base,
 	}, filepath.Join(root, "controlplane", "manager"), "npm", "test", "--silent"); err != nil {
 		t.Fatal(err)

@@ -28,7 +28,7 @@ func TestAdminRoot(t *testing.T) {
 	for _, r := range []*response{get, head} {
 		for name, want := range map[string]string{
 			"Server": `^sluice/\d`, "X-Kong-Admin-Latency": `^\d+$`, "Content-Type": `^application/json; charset=utf-8$`,
-			"Access-Control-Allow-Origin": `^\*$`, "Access-Control-Allow-Credentials": `^true$`,
+			"Access-Control-Allow-Origin": `^$`,
 		} {
 			if got := r.header.Get(name); !regexp.MustCompile(want).MatchString(got) {
 				t.Errorf("%s: header %s = %q, want %s", r.request, name, got, want)
@@ -59,7 +59,7 @@ func TestAdminRoot(t *testing.T) {
 		t.Errorf("configuration.admin_listeners = %v", listeners)
 	}
 
-	options := c.must("OPTIONS", "/services", nil, 204, headers{"Origin", "http://ui.test", "Access-Control-Request-Headers", "x-a"})
+	options := c.must("OPTIONS", "/services", nil, 204, headers{"Origin", "http://localhost:8002", "Access-Control-Request-Headers", "x-a"})
 	if got := options.header.Get("Access-Control-Allow-Methods"); !strings.Contains(got, "POST") {
 		t.Errorf("OPTIONS /services: Access-Control-Allow-Methods = %q", got)
 	}

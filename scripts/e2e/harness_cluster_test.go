@@ -84,7 +84,6 @@ func newEnforcingCluster(t *testing.T, settings ...string) *cluster {
 	t.Helper()
 	c := newCluster(t, 0, settings...)
 	c.control.stop()
-	c.control.awaitOutput("set admin_gui_url or enforce_rbac")
 	c.control.args = append(c.control.args, "--enforce_rbac", "on", "--password", "root")
 	c.control.start()
 	eventually(t, waitTimeout, func() error { return c.try("GET", "/", nil).checkStatus(401) }, c.control)

@@ -157,7 +157,7 @@ var adminKeys = []Key{
 		Name:        "admin_gui_url",
 		Kind:        List,
 		Planes:      ControlPlane,
-		Description: "URLs of the web UI. The Admin API refuses requests with any other Origin. Unset refuses only the cross-site requests to localhost; * allows all.",
+		Description: "URLs of the web UI. Web pages may call the Admin API only from these, its own origin, and the UI's port on its host; * allows all.",
 	},
 	{
 		Name:        "alert_webhook_url",

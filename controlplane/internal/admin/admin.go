@@ -41,6 +41,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/logging"
 	"github.com/sluice-gateway/sluice/shared/memlimit"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
+	"github.com/sluice-gateway/sluice/shared/settings"
 	"github.com/sluice-gateway/sluice/shared/version"
 )
 
@@ -127,9 +128,13 @@ type Options struct {
 	Server string
 	// HideServer and HideLatency omit the Server and X-Kong-Admin-Latency headers.
 	HideServer, HideLatency bool
-	// AllowedOrigins lists the browser origins that may call the API, as URLs whose paths are ignored.
-	// Empty allows all origins.
+	// AllowedOrigins lists the browser origins that may call the API, as URLs whose paths are ignored, or "*".
+	// The API's own origin may too, and pages on its host at the ports of UIListeners.
 	AllowedOrigins []string
+	// UIListeners returns the listeners that serve the web UI. It is optional.
+	UIListeners func() []settings.Listener
+	// PublicURL is the URL at which browsers reach the API, if the operator has given one.
+	PublicURL string
 	// MaxBody limits request bodies, in bytes (default 10 MiB). MaxConfig limits the body of POST
 	// /config and /config/sync (default DefaultMaxConfig).
 	MaxBody, MaxConfig int64
@@ -217,6 +222,8 @@ func New(o Options) (*API, error) {
 		TokenHeader:    o.TokenHeader,
 		Audit:          o.Audit,
 		AllowedOrigins: o.AllowedOrigins,
+		UIListeners:    o.UIListeners,
+		PublicURL:      o.PublicURL,
 		ServerHeader:   o.Server,
 		HideServer:     o.HideServer,
 		HideLatency:    o.HideLatency,

@@ -231,7 +231,7 @@ func TestPagination(t *testing.T) {
 
 func TestCORSOrigins(t *testing.T) {
 	s := newServer(t, func(o *admin.Options) { o.AllowedOrigins = []string{"http://gui", "http://other/manager/"} })
-	for requested, want := range map[string]string{"": "http://gui", "http://other": "http://other", "http://evil": "http://gui"} {
+	for requested, want := range map[string]string{"": "", "http://other": "http://other", "http://evil": ""} {
 		h := headers{}
 		if requested != "" {
 			h["Origin"] = requested

@@ -161,6 +161,10 @@ func compareHeaders(e *referencetest.Exchange, header http.Header, length int) s
 	for _, h := range e.Response.Headers {
 		recorded.Add(h[0], h[1])
 	}
+	// Kong lets every web page read its responses.
+	recorded.Del("Access-Control-Allow-Origin")
+	recorded.Del("Access-Control-Allow-Credentials")
+
 	for name := range recorded {
 		if header.Get(name) == "" {
 			return "no header " + name

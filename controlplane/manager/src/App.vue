@@ -64,8 +64,8 @@ const { origin } = window.location
       show-icon
       title="The Admin API refuses this page's origin"
     >
-      <code>{{ origin }}</code> is not listed in the setting <code>admin_gui_url</code>. Add it and restart the control plane, or open
-      {{ config.urls.join(' or ') }}.
+      <code>{{ origin }}</code> is not listed in the setting <code>admin_gui_url</code>. Add it and restart the control plane.
+      <template v-if="config.urls.length">Or open {{ config.urls.join(' or ') }}.</template>
     </KAlert>
     <KAlert
       v-if="caller?.user?.weak_token"

@@ -26,7 +26,3 @@ export const config = {
   /** Version of the control plane. */
   version: setting('SLUICE_VERSION'),
 }
-
-/** Whether admin_gui_url is set and lacks this page's origin. */
-export const originIsUnlisted = config.urls.length > 0 &&
-  !config.urls.some((url) => url === '*' || URL.canParse(url) && new URL(url).origin === window.location.origin)

@@ -85,8 +85,8 @@ func textsByPlane(control, data, single string) string {
 	return text + "\n\n"
 }
 
-// localOrigins is the settings line that makes a new installation's Admin API accept browser requests
-// only from the local web UI.
+// localOrigins is the settings line that keeps other local pages, and DNS rebinding, from writing to a new installation's
+// Admin API.
 const localOrigins = "admin_gui_url = http://localhost:8002,http://127.0.0.1:8002\n"
 
 // addExampleSettings adds the settings files that the packages install.

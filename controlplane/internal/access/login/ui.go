@@ -51,11 +51,6 @@ func (ui *UI) localOrigins(r *http.Request) (origins []string) {
 	return append(origins, scheme(r)+"://"+r.Host)
 }
 
-// IsLocalOrigin reports whether the request comes from a page that this control plane serves.
-func (s *Service) IsLocalOrigin(r *http.Request) bool {
-	return slices.Contains(s.o.UI.localOrigins(r), r.Header.Get("Origin"))
-}
-
 func hostname(host string) string { return (&url.URL{Host: host}).Hostname() }
 
 // scheme returns the scheme that the browser used. A client that lies about it affects only its own

@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
 // Options configures a Server. Package admin documents the fields that it passes through, and fills in
@@ -41,6 +42,8 @@ type Options struct {
 	TokenHeader    string
 	Audit          *audit.Log
 	AllowedOrigins []string
+	UIListeners    func() []settings.Listener
+	PublicURL      string
 
 	ServerHeader            string
 	HideServer, HideLatency bool
@@ -56,18 +59,15 @@ type Server struct {
 	o      Options
 	router *Router
 	// throttle slows down token guessing.
-	throttle *access.Throttle
-	maskPath func(path string) string
-	// guardsLoopback is set if no origin is listed, not even "*".
-	guardsLoopback bool
-	deletions      recentDeletions
+	throttle  *access.Throttle
+	maskPath  func(path string) string
+	pages     pagePolicy
+	deletions recentDeletions
 }
 
 // NewServer returns a server for the endpoints of router, which must not change once it serves requests.
 func NewServer(router *Router, o Options) *Server {
-	guardsLoopback := len(o.AllowedOrigins) == 0
-	o.AllowedOrigins = normalizeOrigins(o.AllowedOrigins)
-	return &Server{o: o, router: router, throttle: access.NewThrottle(nil), maskPath: audit.PathMasker(o.Kinds), guardsLoopback: guardsLoopback}
+	return &Server{o: o, router: router, throttle: access.NewThrottle(nil), maskPath: audit.PathMasker(o.Kinds), pages: newPagePolicy(&o)}
 }
 
 // ServeHTTP implements http.Handler.
@@ -113,8 +113,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, t *Router) {
 		out.write(w, r)
 		return
 	}
-	h.Set("Access-Control-Allow-Origin", s.allowOrigin(r.Header.Get("Origin")))
-	h.Set("Access-Control-Allow-Credentials", "true")
+	s.pages.writeCORS(h, r)
 	if !s.o.HideLatency {
 		h.Set("X-Kong-Admin-Latency", strconv.FormatInt(time.Since(start).Milliseconds(), 10))
 	}

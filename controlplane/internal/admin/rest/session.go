@@ -2,6 +2,7 @@ package rest
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
@@ -14,13 +15,12 @@ const headerAdminUser = "Kong-Admin-User"
 
 // CheckCSRF returns an error if a page other than the web UI could have caused the request.
 func (c *Call) CheckCSRF() error {
-	o := &c.server.o
 	if c.Request.Header.Get(headerAdminUser) == "" {
 		return NewError(http.StatusUnauthorized, "the header "+headerAdminUser+" is missing")
 	}
-	// With AllowedOrigins, checkAccess has already refused all others.
-	if len(o.AllowedOrigins) == 0 && c.Request.Header.Get("Origin") != "" && !o.Logins.IsLocalOrigin(c.Request) {
-		return NewError(http.StatusForbidden, msgForeignOrigin)
+	// Neither "*" nor being on localhost lets a page use the admin's cookie.
+	if origin := c.Request.Header.Get("Origin"); origin != "" && !c.server.pages.trusts(c.Request, origin) {
+		return NewError(http.StatusForbidden, fmt.Sprintf(msgForeignOrigin, origin))
 	}
 	return nil
 }

@@ -1,7 +1,7 @@
 // The Admin API client. It adds the address, workspace and token to every request.
 import axios, { AxiosError, type AxiosRequestConfig, type InternalAxiosRequestConfig } from 'axios'
 import { readonly, ref } from 'vue'
-import { config, originIsUnlisted } from '@/config'
+import { config } from '@/config'
 import { clearFieldErrors, showFieldErrors } from '@/fieldErrors'
 
 /** The workspace that applies when none is chosen. */
@@ -66,6 +66,15 @@ export function workspaceSegment(): string {
 /** Whether the Admin API has refused this page's origin. Browsers hide that response, so it looks like a network error. */
 export const originRefused = ref(false)
 
+/** An Admin API that refuses the origin is reachable, but its responses cannot be read. On the page's own origin they can. */
+async function isOriginRefusal(error: AxiosError): Promise<boolean> {
+  if (error.code !== AxiosError.ERR_NETWORK) {
+    return error.response?.status === 403 && String(error.response.data).includes('add its URL to admin_gui_url')
+  }
+  const responds = (mode: RequestMode) => fetch(`${config.adminURL}/whoami`, { mode, cache: 'no-store' }).then(() => true, () => false)
+  return await responds('no-cors') && !await responds('cors')
+}
+
 const send = axios.getAdapter(['xhr', 'fetch'])
 
 axios.defaults.adapter = async (request: InternalAxiosRequestConfig) => {
@@ -89,11 +98,8 @@ axios.defaults.adapter = async (request: InternalAxiosRequestConfig) => {
     if (error instanceof AxiosError && error.response?.status === 401) {
       locked.value = true
     }
-    if (originIsUnlisted && error instanceof AxiosError) {
-      const writeForbidden = writes && error.response?.status === 403
-      if (error.code === AxiosError.ERR_NETWORK || writeForbidden) {
-        originRefused.value = true
-      }
+    if (error instanceof AxiosError && !originRefused.value && await isOriginRefusal(error)) {
+      originRefused.value = true
     }
     if (writes && error instanceof AxiosError) {
       showFieldErrors(bodyOf(error))
