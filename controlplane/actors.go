@@ -104,7 +104,7 @@ func (c *ControlPlane) addAdminServers(group *lifecycle.Group) {
 		}
 		server.RegisterOnShutdown(c.nodes.StopWaiting)
 		server.RegisterOnShutdown(c.admin.StopLoads)
-		group.Add(lifecycle.HTTP("admin listener", c.logs.Attach("admin", server, audit.PathMasker(c.kinds)), l))
+		group.Add(lifecycle.HTTP("admin listener", c.logs.Attach("admin", server, audit.URLMasker(c.kinds)), l))
 	}
 
 	if c.localListener != nil {

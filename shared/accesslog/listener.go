@@ -45,8 +45,8 @@ func (set *Set) OpenListeners(names ...string) (err error) {
 }
 
 // Attach makes server write the logs of the named listener, and returns it. mask, if not nil, removes
-// secrets from a path.
-func (set *Set) Attach(name string, server *http.Server, mask func(path string) string) *http.Server {
+// secrets from a path and a query.
+func (set *Set) Attach(name string, server *http.Server, mask func(path, query string) (string, string)) *http.Server {
 	l := set.listeners[name]
 	next := server.Handler
 	if l.errors != nil {
@@ -60,9 +60,12 @@ func (set *Set) Attach(name string, server *http.Server, mask func(path string) 
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		x := ExchangeOf(r)
 		if mask != nil {
-			if masked := mask(r.URL.Path); masked != r.URL.Path {
-				x.Request.RawPath = masked
+			path, query := mask(r.URL.Path, r.URL.RawQuery)
+			if path != r.URL.Path {
+				x.Request.RawPath = path
 			}
+			x.Request.RawQuery = query
+			x.Upstream.RawQuery = query
 		}
 
 		defer func() {

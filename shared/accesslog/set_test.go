@@ -156,7 +156,7 @@ func TestStreamsAndListenersShareAFile(t *testing.T) {
 	server := set.Attach("status", &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("X-A", "b")
 		http.Error(w, "no", http.StatusTeapot)
-	})}, strings.NewReplacer("secret", "***").Replace)
+	})}, func(path, query string) (string, string) { return strings.ReplaceAll(path, "secret", "***"), query })
 	for _, target := range []string{"/secret?log=1", "/?log=0", "/"} {
 		server.Handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), "GET", target, nil))
 	}

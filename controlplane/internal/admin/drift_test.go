@@ -76,7 +76,7 @@ func TestNestedListsObeyFilters(t *testing.T) {
 		f.shows("GET "+list+"?tags=t&size=1", "", "&tags=t")
 		f.send(400, "GET "+list+"?tags=a,b/c", "")
 	}
-	f.send(400, "GET /consumer_groups/x/consumers?custom_id=1", "")
+	f.shows("GET /consumer_groups/x/consumers?username=hit1", "", "hit1", "!miss")
 	targets := f.send(200, "GET /upstreams/x/targets?tags=t", "", "User-Agent", "decK/v1").Body.String()
 	if !strings.Contains(targets, "miss") {
 		t.Errorf("targets for decK = %s, want all", targets)

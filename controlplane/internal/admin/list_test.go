@@ -157,27 +157,3 @@ func TestUppercaseIDs(t *testing.T) {
 		s.do("POST", "/routes", asForm, "paths[]=/&service.id="+id).wantStatus(201).wantBody(`"service":{"id":"` + lower + `"}`)
 	}
 }
-
-func TestListFiltersAreObeyedOrNamed(t *testing.T) {
-	s := newServer(t, nil)
-	s.do("POST", "/services", asJSON, `{"name":"s","host":"a"}`).wantStatus(201)
-	for _, path := range []string{"/plugins", "/services/s/plugins"} {
-		s.do("POST", path, asJSON, `{"name":"jwt"}`).wantStatus(201)
-		s.do("POST", path, asJSON, `{"name":"cors"}`).wantStatus(201)
-	}
-	for _, c := range []struct{ path, names, warning string }{
-		{"/plugins?name=jwt", "jwt jwt", ""},
-		{"/plugins?name=jwt&sort_by=id", "jwt jwt", ""},
-		{"/plugins?name=jw", "", ""},
-		{"/services/s/plugins?name=cors&expand=names", "cors", ""},
-		{"/services?name=other&host=b&size=1", "s", "ignored query parameters: host, name"},
-	} {
-		var got rows
-		r := s.do("GET", c.path, nil, "").wantStatus(200)
-		r.decode(&got)
-		if warning := r.header.Get("X-Sluice-Warning"); got.names() != c.names || warning != c.warning {
-			t.Errorf("GET %s = %q with warning %q, want %q with %q", c.path, got.names(), warning, c.names, c.warning)
-		}
-	}
-	s.do("GET", "/plugins?name=jwt&size=1", nil, "").wantBody("name=jwt")
-}

@@ -33,7 +33,7 @@ func (a *API) openAPI() schema.Object {
 		Variants:    a.subschemas,
 		TokenHeader: a.o.TokenHeader,
 		Operations:  a.operations(problem),
-		Lists:       entities.DescribeList,
+		Lists:       a.entities.DescribeList,
 		Preview:     changes.PreviewSchema(problem),
 		PageSize:    rest.DefaultPageSize,
 		MaxPageSize: rest.MaxPageSize,

@@ -47,3 +47,12 @@ func TestEntriesOfOlderReleasesAreMaskedAgain(t *testing.T) {
 		t.Errorf("got %s, want the header's name without its value", text)
 	}
 }
+
+func TestFiltersBySecretsAreMasked(t *testing.T) {
+	maskURL := URLMasker(entity.NewKinds(entity.Options{Extra: keyauth.Plugin.Entities}))
+	for path, want := range map[string]string{"/team/key-auths/": "key=******", "/consumers/c/key-auth": "key=******", "/consumers": "key=k"} {
+		if _, got := maskURL(path, "key=k"); got != want {
+			t.Errorf("the query of %s is logged as %q, want %q", path, got, want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"path"
 	"regexp"
 	"strings"
 
@@ -36,6 +37,28 @@ func PathMasker(kinds *entity.Kinds) func(path string) string {
 			}
 		}
 		return strings.Join(parts, "/")
+	}
+}
+
+// URLMasker is PathMasker for a path and its query. It masks the query of a list that can be filtered by a secret, as in
+// /key-auths?key=KEY.
+func URLMasker(kinds *entity.Kinds) func(path, query string) (string, string) {
+	hasSecrets := map[string]bool{}
+	for _, def := range kinds.All() {
+		for i := range def.Schema.Fields {
+			if f := &def.Schema.Fields[i]; f.Type == schema.String && mask.VisibilityOf(f, schema.Secret) == schema.Secret {
+				hasSecrets[def.Schema.Collection()] = true
+				hasSecrets[def.Schema.Nested()] = true
+			}
+		}
+	}
+
+	maskPath := PathMasker(kinds)
+	return func(urlPath, query string) (string, string) {
+		if hasSecrets[path.Base(urlPath)] {
+			query = string(mask.AppendQuery(nil, query))
+		}
+		return maskPath(urlPath), query
 	}
 }
 

@@ -255,8 +255,14 @@ func (c *rbacCall) respond(body schema.Object) rest.Response {
 	return rest.Response{Status: http.StatusOK, Body: body}
 }
 
-// listPage responds with one page of users or roles, sorted by id.
-func listPage[T any](c *rbacCall, all func() ([]T, error), show func(T) schema.Object) (rest.Response, error) {
+// listPage responds with one page of users or roles, sorted by id. It filters by id and by fields.
+func listPage[T any](c *rbacCall, all func() ([]T, error), show func(T) schema.Object, fields ...string) (rest.Response, error) {
+	// Kong's all_workspaces changes nothing here, because admins belong to no workspace.
+	accepts, err := c.RowFilter(append([]string{"id"}, fields...), rest.ParamNameContains, "all_workspaces")
+	if err != nil {
+		return rest.Response{}, err
+	}
+
 	query := c.Request.URL.Query()
 	size, offset, err := rest.ParsePaging(query)
 	if err != nil {
@@ -277,7 +283,7 @@ func listPage[T any](c *rbacCall, all func() ([]T, error), show func(T) schema.O
 	search := strings.ToLower(query.Get(rest.ParamNameContains))
 	for _, v := range list {
 		row := show(v)
-		if id(row) > offset && strings.Contains(strings.ToLower(name(row)), search) {
+		if id(row) > offset && accepts(row) && strings.Contains(strings.ToLower(name(row)), search) {
 			p.Entities = append(p.Entities, row)
 		}
 	}

@@ -2,10 +2,12 @@ package clustering
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -25,6 +27,9 @@ func (a *api) addClusterRoutes() {
 	}
 }
 
+// nodeFilters are the fields by which the list of data planes filters.
+var nodeFilters = []string{"id", "hostname", "ip", "version", "sluice_version", "sync_status", "config_hash", "connected", "draining", "state"}
+
 func (a *api) listDataPlanes(c *rest.Call) (rest.Response, error) {
 	query := c.Request.URL.Query()
 	size, offset, err := rest.ParsePaging(query)
@@ -32,7 +37,15 @@ func (a *api) listDataPlanes(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 
+	accepts, err := c.RowFilter(nodeFilters)
+	if err != nil {
+		return rest.Response{}, err
+	}
+
 	rows := a.o.Fleet.Nodes()
+	if slices.ContainsFunc(nodeFilters, query.Has) { // other lists render only their page
+		rows = slices.DeleteFunc(slices.Clone(rows), func(n *nodelist.NodeInfo) bool { return !accepts(a.renderNode(n)) })
+	}
 	start := 0
 	if offset != "" {
 		start, err = strconv.Atoi(offset)

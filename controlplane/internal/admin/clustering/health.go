@@ -23,7 +23,7 @@ func (a *api) upstreamHealth(c *rest.Call) (rest.Response, error) {
 
 	id, _ := upstream["id"].(string)
 	query := c.Request.URL.Query()
-	o, err := rest.ParseList(query, catalog.Scope{Field: "upstream", ParentID: id})
+	o, err := c.ParseList(targets, catalog.Scope{Field: "upstream", ParentID: id}, "balancer_health")
 	if err != nil {
 		return rest.Response{}, err
 	}

@@ -95,12 +95,12 @@ func renderJoinToken(t *identity.Token) schema.Object {
 	return out
 }
 
-func (a *api) listJoinTokens(*rest.Call) (rest.Response, error) {
+func (a *api) listJoinTokens(c *rest.Call) (rest.Response, error) {
 	list := []any{}
 	for _, t := range a.o.Members.Tokens() {
 		list = append(list, renderJoinToken(t))
 	}
-	return rest.OK(schema.Object{"data": list, "next": nil})
+	return c.FilteredRows(list, "id", "state", "comment", "created_by")
 }
 
 func (a *api) getJoinToken(c *rest.Call) (rest.Response, error) {

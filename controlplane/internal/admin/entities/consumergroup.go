@@ -85,23 +85,18 @@ func (s membership) list(c *rest.Call) (rest.Response, error) {
 	}
 
 	query := c.Request.URL.Query()
-	o, err := rest.ParseList(query, scope)
+	o, err := c.ParseList(s.child, scope, rest.ParamExpand)
 	if err != nil {
 		return rest.Response{}, err
 	}
-	if query.Has("custom_id") {
-		return rest.Response{}, rest.NewError(http.StatusBadRequest, "custom_id: only /consumers has this filter; use search")
-	}
 
 	l := &listing{c: c, def: s.child, query: query}
-	if s.child.Kind() == rest.KindConsumerGroups { // consumers have nothing to expand
-		if err := l.parseExpand(); err != nil {
-			return rest.Response{}, err
-		}
+	if err := l.parseExpand(); err != nil {
+		return rest.Response{}, err
 	}
 
 	read := s.readPage
-	if o.Search != "" || o.SortBy != "" || o.NameContains != "" || o.Tags != nil {
+	if o.Search != "" || o.SortBy != "" || o.NameContains != "" || o.Tags != nil || len(o.Equal) > 0 {
 		read = s.search
 	}
 	page, err := read(c, o)

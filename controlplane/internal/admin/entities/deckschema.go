@@ -18,7 +18,7 @@ func schemaFor(c *rest.Call, def *entity.Def, s *schema.Schema) (*schema.Schema,
 		return s, nil
 	}
 
-	page, err := c.Catalog().List(c.Ctx, def, catalog.ListOptions{Name: s.Name, Size: 1})
+	page, err := c.Catalog().List(c.Ctx, def, catalog.ListOptions{Equal: schema.Object{"name": s.Name}, Size: 1})
 	if err != nil || len(page.Entities) == 0 {
 		return s, err
 	}

@@ -10,9 +10,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// lookupFields maps a kind to the unique field by which its list can be filtered.
-var lookupFields = map[string]string{rest.KindConsumers: "custom_id"}
-
 func (k resource) list(c *rest.Call) (rest.Response, error) {
 	scope, err := k.parentScope(c)
 	if err != nil {
@@ -20,19 +17,10 @@ func (k resource) list(c *rest.Call) (rest.Response, error) {
 	}
 
 	query := c.Request.URL.Query()
-	if field := lookupFields[k.def.Kind()]; field != "" && k.parent == nil && query.Has(field) {
-		if query.Get(field) == "" {
-			return rest.Response{}, rest.NewError(http.StatusBadRequest, field+" must be an unempty string")
-		}
-		return findOne(c, k.def, field, query.Get(field))
-	}
-
-	o, err := rest.ParseList(query, scope)
+	o, err := c.ParseList(k.def, scope, ownParameters(k.def.Kind())...)
 	if err != nil {
 		return rest.Response{}, err
 	}
-	c.DropUnknownFilters(query, k.def.Kind() == kindPlugins, filterNames(k.def.Kind())...)
-	o.Name = query.Get(rest.ParamName)
 	o.JSON = !query.Has(rest.ParamExpand)
 	if k.def.Kind() == rest.KindTargets && c.FromDecK() {
 		o.Tags = nil // decK sends its select tags, but gets every target of a selected upstream from Kong
@@ -64,19 +52,6 @@ func (k resource) list(c *rest.Call) (rest.Response, error) {
 	return rest.PageResponse(body)
 }
 
-// findOne responds with a list of at most one entity: the one whose field has the value.
-func findOne(c *rest.Call, def *entity.Def, field, value string) (rest.Response, error) {
-	o, err := c.Catalog().Find(c.Ctx, def, field, value)
-	list := []any{}
-	switch {
-	case err == nil:
-		list = append(list, o)
-	case !rest.IsNotFound(err):
-		return rest.Response{}, err
-	}
-	return rest.OK(schema.Object{"data": list, "next": nil})
-}
-
 // isNonUUIDOffset reports whether an offset is well formed but does not hold a UUID. Kong's database
 // rejects such offsets.
 func isNonUUIDOffset(offset string) bool {
@@ -99,6 +74,10 @@ func (a *API) addTagRoutes(def *entity.Def) {
 		tag := ""
 		if len(c.Params) > 0 {
 			tag = c.Params[0]
+		}
+
+		if _, err := c.RowFilter(nil); err != nil {
+			return rest.Response{}, err
 		}
 
 		query := c.Request.URL.Query()

@@ -92,6 +92,9 @@ func filterNames(kind string) (names []string) {
 	return names
 }
 
+// ownParameters returns the parameters of a kind's lists that rest.Call.ParseList does not read.
+func ownParameters(kind string) []string { return append(filterNames(kind), rest.ParamExpand) }
+
 // listing is one request for a page of entities.
 type listing struct {
 	api   *API

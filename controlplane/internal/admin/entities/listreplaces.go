@@ -33,7 +33,7 @@ func (l *listing) filterByCallers(wanted string) error {
 
 // filterByReplaced selects the enabled configs that take precedence, for some request, over a config which need not exist yet.
 func (l *listing) filterByReplaced(value string) error {
-	if l.o.Name == "" {
+	if l.o.Equal["name"] == nil {
 		return badParameter(paramReplaces, "needs name")
 	}
 

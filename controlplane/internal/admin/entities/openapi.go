@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/openapi"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -40,7 +41,8 @@ func (a *API) Operations() openapi.Operations {
 }
 
 // DescribeList describes the filters and expansions of a kind's lists.
-func DescribeList(kind string) openapi.List {
+func (a *API) DescribeList(def *entity.Def) openapi.List {
+	kind := def.Kind()
 	expansions := expansionNames(kind)
 	list := openapi.List{Parameters: openapi.Shared(nil, rest.ParamExpand), Members: openapi.Members{}}
 	if len(expansions) > 1 {
@@ -52,6 +54,7 @@ func DescribeList(kind string) openapi.List {
 	for _, f := range filtersByKind[kind] {
 		list.Parameters = append(list.Parameters, openapi.Parameter(f.name, f.description, openapi.String))
 	}
+	list.Parameters = append(list.Parameters, a.describeFieldFilters(def)...)
 
 	add := func(member, description string, s openapi.Schema) {
 		s = maps.Clone(s)
@@ -79,6 +82,30 @@ func DescribeList(kind string) openapi.List {
 		add(memberConsumerCounts, "With expand=consumer_counts: the number of each group's consumers, by id.", openapi.Map(openapi.Nullable(openapi.Integer)))
 	}
 	return list
+}
+
+// describeFieldFilters omits spellings such as service.id, which add nothing for a generated client.
+func (a *API) describeFieldFilters(def *entity.Def) (parameters []any) {
+	filters := rest.FieldFilters(a.o.Kinds, def, ownParameters(def.Kind())...)
+	for _, name := range slices.Sorted(maps.Keys(filters)) {
+		f := filters[name]
+		if name != f.Name {
+			continue
+		}
+
+		description := "Only those with this value."
+		values := openapi.String
+		switch f.Type {
+		case schema.Foreign:
+			description = "Only those that refer to the entity with this id or name."
+		case schema.Boolean:
+			values = openapi.Boolean
+		case schema.Integer, schema.Number:
+			values = openapi.Schema{"type": "number"}
+		}
+		parameters = append(parameters, openapi.Parameter(name, description, values))
+	}
+	return parameters
 }
 
 func schemaOperations() openapi.Operations {

@@ -25,7 +25,7 @@ func partialLinks(c *rest.Call) (rest.Response, error) {
 	}
 
 	query := c.Request.URL.Query()
-	o, err := rest.ParseList(query, scope)
+	o, err := c.ParseList(k.def, scope)
 	if err != nil {
 		return rest.Response{}, err
 	}

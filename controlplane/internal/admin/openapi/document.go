@@ -132,8 +132,6 @@ func (a *API) parameters() schema.Object {
 		"offset": query("offset", "Pagination cursor: the offset returned with the previous page.", schema.Object{"type": "string", "minLength": 1}),
 		"tags": query("tags", "Filter by tags: a,b matches all tags, a/b matches any; "+strconv.Itoa(a.MaxTags)+" at most.",
 			schema.Object{"type": "string", "minLength": 1}),
-		"custom_id":     query("custom_id", "Only the consumer with this custom_id.", String),
-		"plugin_name":   query("name", "Only the configs of this plugin.", schema.Object{"type": "string"}),
 		"name_contains": query("name_contains", "Case-insensitive substring of the name.", schema.Object{"type": "string"}),
 		"search": query("search", "Case-insensitive substring of the name, paths, hosts, tags or a similar field, or the whole id.",
 			schema.Object{"type": "string"}),

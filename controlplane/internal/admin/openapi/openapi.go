@@ -27,7 +27,7 @@ type API struct {
 	// Operations describes the endpoints that are not generated from an entity schema.
 	Operations Operations
 	// Lists returns what the lists of a kind have besides the parameters and members of all lists.
-	Lists func(kind string) List
+	Lists func(def *entity.Def) List
 	// Preview is the response to a dry run.
 	Preview Schema
 	// PageSize is the default page size of a list, and MaxPageSize is the maximum.

@@ -90,13 +90,7 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 		if e.Entity.Schema.EndpointKey != "" || e.Entity.Schema.Field("name") != nil {
 			list = append(list, "name_contains")
 		}
-		if kind == kindPlugins {
-			list = append(list, "plugin_name")
-		}
-		if kind == entity.Consumers.Kind() && e.Parent == nil {
-			list = append(list, "custom_id")
-		}
-		own := a.Lists(kind)
+		own := a.Lists(e.Entity)
 		o["parameters"] = append(refs("parameters", append(list, "search", "sort_by", "sort_desc", "If-None-Match")...), own.Parameters...)
 
 		content["schema"] = a.publish(Extend(Page(Entity(kind)), own.Members))
@@ -132,7 +126,7 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 				ref("parameters/Effect"),
 			}
 		}
-		responses["204"] = schema.Object{"description": "Deleted, or did not exist.", "headers": schema.Object{"X-Sluice-Revision": ref("headers/Revision")}}
+		responses["204"] = schema.Object{"description": "Deleted, or did not exist and no other entity was meant.", "headers": schema.Object{"X-Sluice-Revision": ref("headers/Revision")}}
 		responses["412"] = ref("responses/PreconditionFailed")
 	default:
 		o["summary"] = "Update one of the " + kind
@@ -214,10 +208,7 @@ func (a *API) describeMembership(o schema.Object, method string, e *Endpoint) {
 		responses["200"] = successResponse("The related entity.", one, schema.Object{})
 	case method == http.MethodGet:
 		o["summary"] = "List the " + member + " of one of the " + parent
-		var own List
-		if member == entity.ConsumerGroups.Kind() {
-			own = a.Lists(member)
-		}
+		own := a.Lists(a.Kinds.ByKind(member))
 		o["parameters"] = append(refs("parameters", "size", "offset", "search", "sort_by", "sort_desc"), own.Parameters...)
 		page := a.publish(Extend(Page(Entity(member)), own.Members))
 		responses["200"] = successResponse("One page of "+member+".", schema.Object{"schema": page}, schema.Object{})

@@ -120,8 +120,9 @@ func (f pluginFleet) PluginsNamed(name string) ([]json.RawMessage, error) {
 		found = append(found, body)
 		return err
 	}
+	named := catalog.ListOptions{Equal: schema.Object{"name": name}}
 	for _, workspace := range workspaces {
-		if err := rest.ForEachEntity(f.c, f.c.RootCatalog().In(workspace), f.def, catalog.ListOptions{Name: name}, collect); err != nil {
+		if err := rest.ForEachEntity(f.c, f.c.RootCatalog().In(workspace), f.def, named, collect); err != nil {
 			return nil, fmt.Errorf("list plugins: %w", err)
 		}
 	}

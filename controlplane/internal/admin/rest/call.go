@@ -32,6 +32,8 @@ type Call struct {
 	WorkspacePrefix, WorkspaceID, WorkspaceName string
 
 	input input
+	// filters are the parameters that select the rows of a list by their fields.
+	filters []string
 	// awaitsContinue means that the client has sent Expect: 100-continue, and sends its body only once the server reads it.
 	awaitsContinue bool
 }

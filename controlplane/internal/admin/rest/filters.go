@@ -1,18 +1,32 @@
 package rest
 
 import (
+	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// ParseList parses the parameters that page, filter and sort a list of entities in a scope.
-func ParseList(query url.Values, scope catalog.Scope) (o catalog.ListOptions, err error) {
+// ParseList parses the parameters that page, filter and sort a list of entities in a scope. own are the further
+// parameters that the caller reads. It refuses all others.
+func (c *Call) ParseList(def *entity.Def, scope catalog.Scope, own ...string) (o catalog.ListOptions, err error) {
+	common := []string{"size", "offset", "tags", "tags[]", ParamNameContains, paramSearch, paramSortBy, paramSortDesc}
+	filters := FieldFilters(c.Kinds(), def, own...)
+	query, err := c.parseListQuery(slices.Sorted(maps.Keys(filters)), slices.Concat(common, own))
+	if err != nil {
+		return o, err
+	}
+
 	o = catalog.ListOptions{Scope: scope, NameContains: query.Get(ParamNameContains)}
+	if o.Equal, err = c.parseFieldFilters(query, filters); err != nil {
+		return o, err
+	}
 	o.Size, o.Offset, err = ParsePaging(query)
 	if err != nil {
 		return o, err

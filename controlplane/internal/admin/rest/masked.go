@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/mask"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -23,16 +24,33 @@ func (m maskedCatalog) mask(def *entity.Def, o schema.Object) schema.Object {
 	return o
 }
 
+// secretLookupError refuses a lookup by a secret, whose result would confirm a guess.
+func secretLookupError(field string) error {
+	return NewError(http.StatusForbidden, field+": your role cannot look up an entity by a secret; use its id")
+}
+
+// isHidden reports whether a field is masked as a whole. Filters on the others compare the masked values.
+func isHidden(def *entity.Def, field string) bool {
+	f := def.Schema.Field(field)
+	return f != nil && f.Type == schema.String && mask.VisibilityOf(f, schema.Secret) == schema.Secret
+}
+
 func (m maskedCatalog) In(workspace string) catalog.API {
 	return maskedCatalog{m.API.In(workspace), m.kinds}
 }
 
 func (m maskedCatalog) Get(ctx context.Context, def *entity.Def, key catalog.Key, scope catalog.Scope) (schema.Object, error) {
+	if key.ID == "" && audit.HasSecretKey(def) {
+		return nil, secretLookupError(def.Schema.EndpointKey)
+	}
 	o, err := m.API.Get(ctx, def, key, scope)
 	return m.mask(def, o), err
 }
 
 func (m maskedCatalog) Find(ctx context.Context, def *entity.Def, field, value string) (schema.Object, error) {
+	if audit.IsSecret(def, field) {
+		return nil, secretLookupError(field)
+	}
 	o, err := m.API.Find(ctx, def, field, value)
 	return m.mask(def, o), err
 }
@@ -43,6 +61,12 @@ func (m maskedCatalog) List(ctx context.Context, def *entity.Def, o catalog.List
 			return catalog.Page{}, NewError(http.StatusForbidden, ParamNameContains+": your role cannot search by "+field)
 		}
 	}
+	for field := range o.Equal {
+		if isHidden(def, field) {
+			return catalog.Page{}, secretLookupError(field)
+		}
+	}
+
 	o.JSON = false
 	o.Redact = func(fields schema.Object) schema.Object { return m.mask(def, fields) }
 	page, err := m.API.List(ctx, def, o)

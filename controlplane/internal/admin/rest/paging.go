@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"maps"
 	"math"
 	"net/http"
 	"net/url"
@@ -23,7 +22,6 @@ const (
 
 // Query parameters of lists that open-source Kong does not have.
 const (
-	ParamName         = "name"
 	ParamNameContains = "name_contains"
 	ParamExpand       = "expand"
 	paramSearch       = "search"
@@ -32,21 +30,7 @@ const (
 )
 
 // listParameters are the parameters of a list that the link to its next page repeats.
-var listParameters = []string{"tags", "size", ParamName, ParamNameContains, paramSearch, paramSortBy, paramSortDesc, ParamExpand}
-
-// DropUnknownFilters removes the parameters that a list of entities ignores, as Kong does, and names them in a
-// warning. byName says whether the list has the filter ParamName, and own are the parameters of its kind.
-func (c *Call) DropUnknownFilters(query url.Values, byName bool, own ...string) {
-	known := slices.Concat(listParameters, own, proxyCredentials, []string{"offset", "tags[]"})
-	var ignored []string
-	for _, name := range slices.Sorted(maps.Keys(query)) {
-		if !slices.Contains(known, name) || (name == ParamName && !byName) {
-			ignored = append(ignored, name)
-			query.Del(name)
-		}
-	}
-	c.warnOfIgnored(ignored)
-}
+var listParameters = []string{"tags", "size", ParamNameContains, paramSearch, paramSortBy, paramSortDesc, ParamExpand}
 
 // parseSearch parses the parameters that search and sort a list of entities into o.
 func parseSearch(query url.Values, o *catalog.ListOptions) error {
@@ -112,7 +96,7 @@ func PageBody(c *Call, p catalog.Page, query url.Values, topLevel bool, own ...s
 
 	if p.Next != "" {
 		next := []string{"offset=" + url.QueryEscape(p.Next)}
-		for _, name := range slices.Concat(listParameters, own) {
+		for _, name := range slices.Concat(listParameters, own, c.filters) {
 			value := query.Get(name)
 			if name == "tags" && value == "" {
 				value = strings.Join(query["tags[]"], ",")

@@ -34,7 +34,7 @@ func (r restrictedCatalog) List(ctx context.Context, def *entity.Def, o catalog.
 	if !r.showsConsumersInPassing(def) {
 		return r.API.List(ctx, def, o)
 	}
-	readsNames := o.Search != "" || o.NameContains != "" || o.SortBy != ""
+	readsNames := o.Search != "" || o.NameContains != "" || o.SortBy != "" || o.Equal["username"] != nil || o.Equal["custom_id"] != nil
 	if readsNames && r.c.isDeniedConsumers(access.Aliases{}) {
 		return catalog.Page{}, NewError(http.StatusForbidden, "your role is denied /consumers, so it cannot search or sort them")
 	}

@@ -36,7 +36,7 @@ func TestJSONListObeysWorkspaceAndFilters(t *testing.T) {
 		{w, catalog.ListOptions{Tags: []string{"x", "y"}}, "Blog api"},
 		{w, catalog.ListOptions{Tags: []string{"x", "y"}, AnyTag: true}, "cart Blog Docs api"},
 		{w, catalog.ListOptions{NameContains: "O"}, "Blog shop Docs"},
-		{w, catalog.ListOptions{Name: "api"}, "api"},
+		{w, catalog.ListOptions{Equal: schema.Object{"name": "api"}}, "api"},
 		{other, catalog.ListOptions{}, "other-shop"},
 		{other, catalog.ListOptions{Scope: catalog.Scope{Field: "service", ParentID: numberedID(100)}}, ""},
 	} {

@@ -40,6 +40,12 @@ func (v *View) indexFilters(k *model.Kind, o *ListOptions) (filters []indexFilte
 		filters = append(filters, indexFilter{k.Name + "." + o.Scope.Field, []string{o.Scope.ParentID}})
 	}
 
+	for _, r := range k.Foreign {
+		if id, isGiven := o.Equal[r.Field].(string); isGiven {
+			filters = append(filters, indexFilter{r.Index, []string{id}})
+		}
+	}
+
 	var tags []string
 	for _, tag := range o.Tags {
 		tags = append(tags, model.IndexKey(v.tagWorkspace(k), tag))

@@ -55,7 +55,7 @@ func (v *View) List(ctx context.Context, k *model.Kind, o ListOptions) (page Pag
 	}
 
 	searches := o.Search != "" || o.SortBy != ""
-	if searches || o.IDs != nil || o.Where != nil {
+	if searches || o.IDs != nil || o.Where != nil || len(o.Equal) > 0 {
 		err = v.Read(ctx, func(tx store.Tx) error {
 			page, err = v.listSearch(tx, k, &o, size)
 			return err
@@ -127,9 +127,6 @@ func (v *View) List(ctx context.Context, k *model.Kind, o ListOptions) (page Pag
 
 // matches reports whether an entity passes the scope, name and tag filters.
 func matches(k *model.Kind, o *ListOptions, e schema.Object) bool {
-	if o.Name != "" && e["name"] != o.Name {
-		return false
-	}
 	if o.NameContains != "" && !nameContains(k, e, o.NameContains) {
 		return false
 	}

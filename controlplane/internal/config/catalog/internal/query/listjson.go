@@ -49,7 +49,7 @@ func (v *View) listJSON(tx store.Tx, k *model.Kind, o *ListOptions, size int, af
 
 // isUnfilteredList reports whether a list has no filter other than the workspace.
 func isUnfilteredList(k *model.Kind, o *ListOptions) bool {
-	return o.Scope.Field == "" && len(o.Tags) == 0 && o.NameContains == "" && o.Name == ""
+	return o.Scope.Field == "" && len(o.Tags) == 0 && o.NameContains == ""
 }
 
 // jsonList builds a page of JSON entities.
@@ -141,7 +141,7 @@ func filterFields(k *model.Kind, o *ListOptions) []string {
 	if len(o.Tags) > 0 {
 		out = append(out, model.FieldTags)
 	}
-	if o.NameContains != "" || o.Name != "" {
+	if o.NameContains != "" {
 		out = append(out, nameFields(k)...)
 	}
 	return out

@@ -82,6 +82,10 @@ func (v *View) listSearch(tx store.Tx, k *model.Kind, o *ListOptions, size int) 
 		return page, invalidOptionError("sort_by", "expected one of: "+strings.Join(orders, ", "))
 	}
 
+	if err := v.applyEqual(tx, k, o); err != nil {
+		return page, err
+	}
+
 	l := searchList{v: v, tx: tx, k: k, o: o, text: strings.ToLower(o.Search), order: fmt.Sprint(o.SortBy, " ", o.SortDesc)}
 	l.ids = slices.Sorted(maps.Keys(o.IDs))
 	if o.Search != "" {
@@ -187,7 +191,7 @@ func (l *searchList) compare(a, b position) int {
 func (l *searchList) visit(id string) error {
 	body, err := l.tx.Get(l.k.Name, id)
 	if l.o.IDs != nil && errors.Is(err, store.ErrNotFound) {
-		return nil // deleted since the caller found it
+		return nil // deleted since the caller found it, or it never existed
 	}
 	if err != nil {
 		return err

@@ -62,8 +62,9 @@ type ListOptions struct {
 	AnyTag bool
 	// NameContains filters by a case-insensitive substring of the name; "" matches every name.
 	NameContains string
-	// Name filters by the whole value of the field "name"; "" matches every name.
-	Name string
+	// Equal limits the list to the entities with these values, by field. A value is a string, a float64 or a bool, and
+	// for a reference the ID.
+	Equal map[string]any
 	// Search filters by a case-insensitive substring of the name, paths, hosts, tags and similar fields,
 	// or by the whole ID.
 	Search string
