@@ -68,6 +68,10 @@ func (w *costWalk) walkLists(size int) {
 	}
 	w.refused(http.StatusBadRequest, "POST /tags", "PUT /tags/t", "PATCH /tags/t", "DELETE /tags/t")
 
+	w.lists(1, "/key-auths?key=k6", "/key-auths?consumer=c6", "/consumers?username=c6", "/acls?consumer=c6&group=paying")
+	w.grows("the first miss indexes the names that have capitals", "DELETE /consumers/nobody")
+	w.flat("DELETE /consumers/Nobody", "DELETE /key-auths/none")
+	w.refused(http.StatusNotFound, "DELETE /consumers/C6")
 	w.grows("a text search has no index", "GET /consumers?search=c0", "GET /consumers?name_contains=c0")
 	w.grows("only IDs are stored in order", "GET /consumers?sort_by=username&size=3")
 	w.grows("plugins have no index by name", "GET /plugins?name=cors", "GET /plugins?search=r0&search_in=route")

@@ -101,7 +101,8 @@ func TestRouteCollisions(t *testing.T) {
 	} {
 		id := g.wantStatus(200, g.root, "PUT /pay/routes/r {"+test.pay+"}").id()
 		g.wantStatus(test.want, g.team, "PUT /team/routes/r {"+test.team+"}").wantAbsent(id)
-		g.wantStatus(204, g.root, "DELETE /team/routes/r", "DELETE /pay/routes/r")
+		g.wantStatus(204, g.team, "DELETE /team/routes/r")
+		g.wantStatus(204, g.root, "DELETE /pay/routes/r")
 	}
 }
 

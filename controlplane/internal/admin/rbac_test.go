@@ -108,7 +108,7 @@ func TestNegativeRules(t *testing.T) {
 	u := g.createUser("u", allowAllRule, `"workspace":"pay","endpoint":"*"`+deny, `"workspace":"*","endpoint":"/routes","actions":"read"`,
 		`"endpoint":"/services/hidden"`+deny, `"endpoint":"/workspaces"`+deny, `"workspace":"*","endpoint":"/consumers/*","actions":"delete","negative":true`,
 		`"workspace":"team","endpoint":"/consumers/*","actions":"delete"`)
-	g.wantStatus(200, u, "GET /services", "GET /team/services", "GET /pay/routes", "PUT /consumers/c {}")
+	g.wantStatus(200, u, "GET /services", "GET /team/services", "GET /pay/routes", "PUT /consumers/c {}", "PUT /team/consumers/c {}")
 	g.wantStatus(204, u, "DELETE /team/consumers/c")
 	g.wantStatus(403, u, "GET /pay/services", "GET /"+g.wantStatus(200, g.root, "GET /workspaces/pay").id()+"/services", "DELETE /consumers/c",
 		"HEAD /services/hidden", "GET /default/%73ervices/hidde%6e/", "GET /services/"+strings.ToUpper(id), "GET /team/workspaces",

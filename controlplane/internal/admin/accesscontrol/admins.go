@@ -75,7 +75,9 @@ func renderAdmin(u *access.User) schema.Object {
 	}
 }
 
-func listAdmins(c *rbacCall) (rest.Response, error) { return listPage(c, c.realm.Admins, renderAdmin) }
+func listAdmins(c *rbacCall) (rest.Response, error) {
+	return listPage(c, c.realm.Admins, renderAdmin, "username", "email", "custom_id", "status", "enabled", "rbac_token_enabled")
+}
 
 func (a *api) getAdmin(c *rest.Call) (rest.Response, error) {
 	action := access.Read
@@ -150,7 +152,7 @@ func saveAdmin(c *rbacCall, u *access.User) error {
 }
 
 func deleteAdmin(c *rbacCall) (rest.Response, error) {
-	return deleteRecord(c, c.realm.Admin, c.realm.DeleteUser)
+	return deleteRecord(c, c.realm.Admin, c.realm.DeleteUser, c.realm.Admins, renderAdmin)
 }
 
 // handleAdminRoles lists, adds or removes the roles of an admin in the workspace of the path.

@@ -20,7 +20,9 @@ var (
 
 func renderGroup(g *access.Group) schema.Object { return renderRecord(&g.Record) }
 
-func listGroups(c *rbacCall) (rest.Response, error) { return listPage(c, c.realm.Groups, renderGroup) }
+func listGroups(c *rbacCall) (rest.Response, error) {
+	return listPage(c, c.realm.Groups, renderGroup, "name", "comment")
+}
 
 func getGroup(c *rbacCall) (rest.Response, error) {
 	g, err := c.realm.Group(c.Params[0])
@@ -41,7 +43,7 @@ func saveGroup(c *rbacCall) (rest.Response, error) {
 }
 
 func deleteGroup(c *rbacCall) (rest.Response, error) {
-	return deleteRecord(c, c.realm.Group, c.realm.DeleteGroup)
+	return deleteRecord(c, c.realm.Group, c.realm.DeleteGroup, c.realm.Groups, renderGroup)
 }
 
 func renderGroupRole(g *access.Group, role *access.RBACRole) schema.Object {
@@ -58,11 +60,15 @@ func listGroupRoles(c *rbacCall) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 	roles, err := c.realm.Resolve(g.Roles)
+	if err != nil {
+		return rest.Response{}, err
+	}
+
 	shown := make([]any, len(roles))
 	for i, role := range roles {
 		shown[i] = renderGroupRole(g, role)
 	}
-	return c.respond(schema.Object{"data": shown, "next": nil}), err
+	return c.FilteredRows(shown, "rbac_role.id", "rbac_role.name", "workspace.id")
 }
 
 // setGroupRole adds or removes the role that the body or the query names.

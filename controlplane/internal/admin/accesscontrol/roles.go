@@ -62,7 +62,7 @@ func renderRole(r *access.RBACRole) schema.Object {
 // whose files cannot express their scopes. It would also report is_default as a change.
 func listRoles(c *rbacCall) (rest.Response, error) {
 	if !c.FromDecK() {
-		return listPage(c, c.realm.Roles, renderRole)
+		return listPage(c, c.realm.Roles, renderRole, "name", "comment", "builtin")
 	}
 	custom := func() ([]*access.RBACRole, error) {
 		roles, err := c.realm.Roles()
@@ -86,7 +86,7 @@ func saveRole(c *rbacCall) (rest.Response, error) {
 }
 
 func deleteRole(c *rbacCall) (rest.Response, error) {
-	return deleteRecord(c, c.realm.Role, c.realm.DeleteRole)
+	return deleteRecord(c, c.realm.Role, c.realm.DeleteRole, c.realm.Roles, renderRole)
 }
 
 func handleRoleEntities(c *rbacCall, _ *access.RBACRole) (rest.Response, error) {
@@ -123,7 +123,7 @@ func scopeNames(r *access.Rule) (names []string) {
 	return names
 }
 
-func listRules(_ *rbacCall, role *access.RBACRole) (rest.Response, error) {
+func listRules(c *rbacCall, role *access.RBACRole) (rest.Response, error) {
 	rules := role.Rules
 	if role.Builtin {
 		rules = rules[:1] // see renderRule
@@ -132,7 +132,7 @@ func listRules(_ *rbacCall, role *access.RBACRole) (rest.Response, error) {
 	for i := range rules {
 		list[i] = renderRule(role, &rules[i])
 	}
-	return rest.OK(schema.Object{"data": list, "next": nil})
+	return c.FilteredRows(list, "workspace", "endpoint", "negative", "comment")
 }
 
 func (c *rbacCall) assignRule(r *access.Rule) {

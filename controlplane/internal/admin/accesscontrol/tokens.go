@@ -60,7 +60,7 @@ func (a *api) listTokens(c *rest.Call) (rest.Response, error) {
 	for _, t := range tokens {
 		list = append(list, renderToken(t))
 	}
-	return rest.OK(schema.Object{"data": list, "next": nil})
+	return c.FilteredRows(list, "id", "name", "role", "prefix", "expired", "workspace", "comment", "created_by")
 }
 
 func (a *api) getToken(c *rest.Call) (rest.Response, error) {
@@ -118,6 +118,12 @@ func (a *api) revokeToken(c *rest.Call) (rest.Response, error) {
 	err := a.o.Tokens.RevokeToken(c.Ctx, c.Params[0])
 	if err != nil && !errors.Is(err, access.ErrNotFound) {
 		return rest.Response{}, accessError(err, nil)
+	}
+	if err != nil {
+		tokens, _ := a.o.Tokens.Tokens(c.Ctx) // without them, this is an ordinary miss
+		if err := refuseNearMiss(c, tokens, renderToken); err != nil {
+			return rest.Response{}, err
+		}
 	}
 	c.ReportDeletionByKey(err == nil, "name or prefix")
 	return rest.Response{Status: http.StatusNoContent}, nil

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
@@ -39,7 +41,9 @@ func renderUser(u *access.User) schema.Object {
 	return out
 }
 
-func listUsers(c *rbacCall) (rest.Response, error) { return listPage(c, c.realm.Users, renderUser) }
+func listUsers(c *rbacCall) (rest.Response, error) {
+	return listPage(c, c.realm.Users, renderUser, "name", "comment", "enabled")
+}
 
 func getUser(c *rbacCall) (rest.Response, error) {
 	u, err := c.realm.User(c.Params[0])
@@ -92,22 +96,41 @@ func (a *api) saveUser(c *rest.Call) (rest.Response, error) {
 }
 
 func deleteUser(c *rbacCall) (rest.Response, error) {
-	return deleteRecord(c, c.realm.User, c.realm.DeleteUser)
+	return deleteRecord(c, c.realm.User, c.realm.DeleteUser, c.realm.Users, renderUser)
 }
 
 // deleteRecord deletes the user or role named in the path. As with entities, deleting one that does not
-// exist succeeds.
-func deleteRecord[T any](c *rbacCall, find func(string) (T, error), remove func(T) error) (rest.Response, error) {
+// exist succeeds, unless another was meant.
+func deleteRecord[T any](
+	c *rbacCall, find func(string) (T, error), remove func(T) error, all func() ([]T, error), show func(T) schema.Object,
+) (rest.Response, error) {
 	v, err := find(c.Params[0])
 	switch {
 	case err == nil:
 		err = remove(v)
 		c.ReportDeletionByKey(true, "name")
 	case errors.Is(err, access.ErrNotFound):
-		c.ReportDeletionByKey(false, "name")
-		err = nil
+		records, _ := all() // without them, this is an ordinary miss
+		if err = refuseNearMiss(c.Call, records, show); err == nil {
+			c.ReportDeletionByKey(false, "name")
+		}
 	}
 	return c.respond(nil), err
+}
+
+// refuseNearMiss returns a 404 if the key of a DELETE is a record's name in another case, or its custom_id.
+func refuseNearMiss[T any](c *rest.Call, records []T, show func(T) schema.Object) error {
+	for _, record := range records {
+		row := show(record)
+		for _, field := range []string{"name", "username", "custom_id"} {
+			value := schema.GetString(row, field)
+			id := schema.GetString(row, "id")
+			if strings.EqualFold(value, c.Params[0]) && c.CanReadSibling(id, value) {
+				return rest.NearMissError(fmt.Sprintf("the %s %.100q belongs to %s/%s", field, value, path.Dir(c.Path()), id))
+			}
+		}
+	}
+	return nil
 }
 
 // reportRoleRemoval warns of a DELETE that names a role that the user, admin or group does not have.

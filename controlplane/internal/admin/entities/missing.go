@@ -3,8 +3,11 @@ package entities
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
+	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -14,20 +17,68 @@ import (
 // maxSearchedWorkspaces bounds the workspaces in which a missing entity is looked for.
 const maxSearchedWorkspaces = 100
 
-// reportDeletion warns of a DELETE that has found no entity. It names the entity that was probably meant, if the caller
-// may read that. It never repeats the key, which can be a credential.
-func reportDeletion(c *rest.Call, def *entity.Def, w catalog.WriteResult) {
+// maxNamedPlugins bounds the configs that the response to a DELETE by a plugin's name lists.
+const maxNamedPlugins = 5
+
+// reportDeletion returns the error of a DELETE with the result w and err. A miss gets a 404 if the caller may read the
+// entity that was meant, and otherwise a warning. It never repeats the key, which can be a credential.
+func reportDeletion(c *rest.Call, def *entity.Def, scope catalog.Scope, w catalog.WriteResult, err error) error {
 	key := c.Params[len(c.Params)-1]
-	c.ReportDeletion(w.Before != nil, "", func() string {
-		if reason := cmp.Or(findByOtherField(c, def, key), findInOtherKind(c, def, key), findInOtherWorkspace(c, def, key)); reason != "" {
-			return reason
+	isMiss := rest.IsNotFound(err) || (err == nil && w.Before == nil)
+	if isMiss {
+		if err := refuseNearMiss(c, def, key, scope); err != nil {
+			return err
 		}
+	}
+	if err != nil {
+		return rest.MapNotFound(err, def, key)
+	}
+
+	c.ReportDeletion(w.Before != nil, "", func() string {
 		if rest.IsUUID(key) {
-			return "" // see rest.Call.ReportDeletionByKey
+			return findInOtherKind(c, def, key) // see rest.Call.ReportDeletionByKey
 		}
 		return fmt.Sprintf("none of the %s has that %s. List them to find it", def.Schema.Collection(), cmp.Or(def.Schema.EndpointKey, "name"))
 	})
+	return nil
 }
+
+// nearMiss is the search for the entity that a DELETE has meant. Each of its methods returns what to tell the caller, or "".
+type nearMiss struct {
+	c     *rest.Call
+	def   *entity.Def
+	key   string
+	scope catalog.Scope
+}
+
+// refuseNearMiss returns a 404 that names the entity that a key was meant to find, or nil.
+func refuseNearMiss(c *rest.Call, def *entity.Def, key string, scope catalog.Scope) error {
+	if !c.CanReadOwnPath() {
+		return nil
+	}
+
+	m := nearMiss{c: c, def: def, key: key, scope: scope}
+	for _, find := range []func() string{m.byOtherField, m.inOtherCase, m.byPluginName, m.inOtherWorkspace} {
+		if meant := find(); meant != "" {
+			return rest.NearMissError(meant)
+		}
+	}
+	return nil
+}
+
+// mayName reports whether an entity of the path's workspace is in the scope, and the caller may read it.
+func (m nearMiss) mayName(o schema.Object) bool {
+	isInScope := m.scope.Field == "" || refID(o, m.scope.Field) == m.scope.ParentID
+	return isInScope && m.mayRead(workspaceOf(m.c), o)
+}
+
+// mayRead reports whether the caller may read an entity, and may learn that the key belongs to it.
+func (m nearMiss) mayRead(workspace string, o schema.Object) bool {
+	isSecret := audit.HasSecretKey(m.def) && !rest.IsUUID(m.key)
+	return m.c.CanReadEntity(workspace, m.def, o) && (!isSecret || m.c.SeesSecrets(workspace))
+}
+
+func (m nearMiss) pathOf(o schema.Object) string { return pathOf(m.c.WorkspacePrefix, m.def, o) }
 
 func workspaceOf(c *rest.Call) string { return cmp.Or(c.WorkspaceName, access.DefaultWorkspace) }
 
@@ -40,26 +91,83 @@ func pathOf(prefix string, def *entity.Def, o schema.Object) string {
 	return path
 }
 
-// findByOtherField looks for the key in the unique fields that paths do not use, such as a consumer's custom_id.
-func findByOtherField(c *rest.Call, def *entity.Def, key string) string {
-	for i := range def.Schema.Fields {
-		f := &def.Schema.Fields[i]
+// byOtherField looks for the key in the unique fields that paths do not use, such as a consumer's custom_id.
+func (m nearMiss) byOtherField() string {
+	for i := range m.def.Schema.Fields {
+		f := &m.def.Schema.Fields[i]
 		if !f.Unique || f.Visibility != schema.Public {
 			continue
 		}
-		o, err := c.Catalog().Find(c.Ctx, def, f.Name, key)
-		if err == nil && c.CanReadEntity(workspaceOf(c), def, o) {
-			return fmt.Sprintf("that is a %s, which the path does not take. Send DELETE %s", f.Name, pathOf(c.WorkspacePrefix, def, o))
+		o, err := m.c.Catalog().Find(m.c.Ctx, m.def, f.Name, m.key)
+		if err == nil && m.mayName(o) {
+			return fmt.Sprintf("that is a %s, which the path does not take. Send DELETE %s", f.Name, m.pathOf(o))
 		}
 	}
 	return ""
 }
 
-// findInOtherKind looks for an ID among the other kinds.
-func findInOtherKind(c *rest.Call, def *entity.Def, key string) string {
-	if !rest.IsUUID(key) {
+// inOtherCase looks for the key in any case. A secret, which may be stored as a hash, is only tried in lower and upper case.
+func (m nearMiss) inOtherCase() string {
+	field := m.def.Schema.EndpointKey
+	if field == "" || rest.IsUUID(m.key) {
 		return ""
 	}
+
+	keys := []catalog.Key{{Value: strings.ToLower(m.key)}, {Value: strings.ToUpper(m.key)}}
+	if !audit.HasSecretKey(m.def) {
+		ids, _ := m.c.Catalog().IDsWithCapitals(m.def, m.key) // without them, this is an ordinary miss
+		for _, id := range ids {
+			keys = append(keys, catalog.Key{ID: id})
+		}
+	}
+
+	for _, key := range keys {
+		o, err := m.c.Catalog().Get(m.c.Ctx, m.def, key, m.scope)
+		if err != nil || !m.mayName(o) {
+			continue
+		}
+		if audit.HasSecretKey(m.def) {
+			return fmt.Sprintf("the %s is stored in another case. Send DELETE %s", field, m.pathOf(o))
+		}
+		return fmt.Sprintf("the %s is stored in another case, as %q. Send DELETE %s", field, o[field], m.pathOf(o))
+	}
+	return ""
+}
+
+// byPluginName looks for the configs of the plugin whose name is the key.
+func (m nearMiss) byPluginName() string {
+	if m.def.Kind() != kindPlugins {
+		return ""
+	}
+	name := strings.ToLower(m.key)
+	inUse, _ := m.c.Catalog().PluginNames() // without them, this is an ordinary miss
+	if !slices.Contains(inUse, name) {
+		return ""
+	}
+
+	o := catalog.ListOptions{Scope: m.scope, Equal: schema.Object{"name": name}, Size: maxNamedPlugins}
+	page, err := m.c.Catalog().List(m.c.Ctx, m.def, o)
+	if err != nil {
+		return ""
+	}
+
+	var paths []string
+	for _, plugin := range page.Entities {
+		if m.mayName(plugin) {
+			paths = append(paths, m.pathOf(plugin))
+		}
+	}
+	if len(paths) == 0 {
+		return ""
+	}
+	if page.Next != "" {
+		paths = append(paths, "and more")
+	}
+	return "that is a plugin's name, but the path takes the id or instance_name of one of its configs: " + strings.Join(paths, ", ")
+}
+
+// findInOtherKind looks for an ID among the other kinds.
+func findInOtherKind(c *rest.Call, def *entity.Def, key string) string {
 	for _, other := range c.Kinds().All() {
 		isAddressable := !other.Hidden && !other.Schema.NoAdmin && !other.Schema.NoTopLevel
 		if other == def || !isAddressable || other.Kind() == rest.KindWorkspaces || other.Kind() == rest.KindTags {
@@ -73,15 +181,16 @@ func findInOtherKind(c *rest.Call, def *entity.Def, key string) string {
 	return ""
 }
 
-// findInOtherWorkspace looks for the key in the other workspaces.
-func findInOtherWorkspace(c *rest.Call, def *entity.Def, key string) string {
+// inOtherWorkspace looks for the key in the other workspaces.
+func (m nearMiss) inOtherWorkspace() string {
+	c := m.c
 	workspaces := c.Kinds().ByKind(rest.KindWorkspaces)
-	if workspaces == nil || def == workspaces || c.Confined() {
+	if workspaces == nil || !m.def.Schema.Workspaceable || m.scope.Field != "" {
 		return ""
 	}
 	page, err := c.RootCatalog().List(c.Ctx, workspaces, catalog.ListOptions{Size: maxSearchedWorkspaces})
 	if err != nil {
-		return "" // the deletion has succeeded anyway
+		return "" // this is then an ordinary miss
 	}
 
 	for _, workspace := range page.Entities {
@@ -89,9 +198,9 @@ func findInOtherWorkspace(c *rest.Call, def *entity.Def, key string) string {
 		if err != nil || id == c.WorkspaceID {
 			continue
 		}
-		o, err := c.RootCatalog().In(id).Get(c.Ctx, def, rest.ParseKey(key), catalog.Scope{})
-		if err == nil && c.CanReadEntity(name, def, o) {
-			return fmt.Sprintf("the workspace %s has no such entity. The workspace %s has one: %s", workspaceOf(c), name, pathOf(name, def, o))
+		o, err := c.RootCatalog().In(id).Get(c.Ctx, m.def, rest.ParseKey(m.key), catalog.Scope{})
+		if err == nil && m.mayRead(name, o) {
+			return fmt.Sprintf("the workspace %s has no such entity. The workspace %s has one: %s", workspaceOf(c), name, pathOf(name, m.def, o))
 		}
 	}
 	return ""

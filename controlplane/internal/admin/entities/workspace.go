@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -46,6 +47,11 @@ func deleteWorkspace(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, rest.NewError(http.StatusBadRequest, "Cannot delete default workspace")
 	case err != nil:
 		return rest.Response{}, err
+	}
+	if w.Before == nil {
+		if err := refuseNearMiss(c, c.Kinds().ByKind(rest.KindWorkspaces), c.Params[0], catalog.Scope{}); err != nil {
+			return rest.Response{}, err
+		}
 	}
 	c.ReportDeletionByKey(w.Before != nil, "name")
 	return c.FinishWrite(w.Position, rest.Response{Status: http.StatusNoContent})

@@ -2,6 +2,8 @@ package rest
 
 import (
 	"hash/maphash"
+	"net/http"
+	"slices"
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
@@ -25,7 +27,7 @@ func (c *Call) ReportDeletion(deleted bool, subject string, why func() string) {
 	}
 
 	isFull := len(c.Writer.Header()[HeaderWarning]) >= MaxWarnings
-	if slot.Load() == hash || isFull || !c.canReadOwnPath() {
+	if slot.Load() == hash || isFull || !c.CanReadOwnPath() {
 		return
 	}
 	if reason := why(); reason != "" {
@@ -44,12 +46,44 @@ func (c *Call) ReportDeletionByKey(deleted bool, keys string) {
 	})
 }
 
-func (c *Call) canReadOwnPath() bool {
+// NearMissError is the 404 for a DELETE that has found nothing, although it can tell what was meant.
+func NearMissError(meant string) error {
+	return NewError(http.StatusNotFound, "nothing was deleted: "+meant)
+}
+
+// CanReadOwnPath reports whether the caller may read what its write addresses.
+func (c *Call) CanReadOwnPath() bool {
 	g := c.Caller.Grant
 	if g == nil {
 		return true
 	}
 	read := g.Attributes
 	read.Action = access.Read
+	return g.Principal.Allows(read)
+}
+
+// CanReadSibling is CanReadOwnPath for the record with another ID and name in the same collection.
+func (c *Call) CanReadSibling(id, name string) bool {
+	g := c.Caller.Grant
+	if g == nil {
+		return true
+	}
+	read := g.Attributes
+	read.Action = access.Read
+	read.Path = append(slices.Clone(read.Path[:len(read.Path)-1]), id)
+	read.Aliases = access.Aliases{Names: []string{id, name}}
+	return g.Principal.Allows(read)
+}
+
+// SeesSecrets reports whether the caller may read its own path unmasked in a workspace.
+func (c *Call) SeesSecrets(workspace string) bool {
+	g := c.Caller.Grant
+	if g == nil {
+		return true
+	}
+	read := g.Attributes
+	read.Action = access.Read
+	read.Workspace = workspace
+	read.Unmaskable = true
 	return g.Principal.Allows(read)
 }

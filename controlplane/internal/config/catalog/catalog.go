@@ -91,6 +91,9 @@ type API interface {
 	Get(ctx context.Context, def *entity.Def, key Key, scope Scope) (schema.Object, error)
 	// Find returns the entity with the given value in a unique field, such as custom_id.
 	Find(ctx context.Context, def *entity.Def, field, value string) (schema.Object, error)
+	// IDsWithCapitals returns the IDs of the committed entities whose endpoint key has capitals, and equals key apart from
+	// case. Its first call for a kind reads all its entities.
+	IDsWithCapitals(def *entity.Def, key string) ([]string, error)
 	List(ctx context.Context, def *entity.Def, o ListOptions) (Page, error)
 	// Update merges the fields of in into the stored entity.
 	Update(ctx context.Context, def *entity.Def, key Key, scope Scope, in schema.Object) (WriteResult, error)

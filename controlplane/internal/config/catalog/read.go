@@ -52,6 +52,15 @@ func (c *Catalog) Find(ctx context.Context, def *entity.Def, field, value string
 	return out, err
 }
 
+// IDsWithCapitals implements API.
+func (c *Catalog) IDsWithCapitals(def *entity.Def, key string) ([]string, error) {
+	k, err := c.kind(def)
+	if err != nil {
+		return nil, err
+	}
+	return c.view.Cases.Find(k, c.view.Workspace, key)
+}
+
 // List implements API.
 func (c *Catalog) List(ctx context.Context, def *entity.Def, o ListOptions) (Page, error) {
 	k, err := c.kind(def)

@@ -172,9 +172,7 @@ func countVisible(configs instanceNames, isVisible func(id, name string) bool) (
 }
 
 func (s *PluginSummary) update(tx store.Tx) error {
-	if s.isReplayCheaper(tx) {
-		_ = tx.ChangeSets(s.at.Revision, s.replay) // a failure leaves the position behind
-	}
+	s.at = replayKind(tx, model.Plugins, s.at, s.remove, s.add)
 	if s.at == tx.Position() {
 		return nil
 	}
@@ -194,35 +192,6 @@ func (s *PluginSummary) update(tx store.Tx) error {
 
 	s.at = tx.Position()
 	return nil
-}
-
-// isReplayCheaper reports whether there are fewer new revisions than plugins.
-func (s *PluginSummary) isReplayCheaper(tx store.Tx) bool {
-	head := tx.Position()
-	plugins, err := tx.Count(model.Plugins)
-	return err == nil && store.SameHistory(s.at, head) && head.Revision < s.at.Revision+uint64(plugins)
-}
-
-// replay applies the next change set, and reports whether it could.
-func (s *PluginSummary) replay(set *store.ChangeSet) bool {
-	if set.Omitted || !set.Reversible || set.From != s.at {
-		return false
-	}
-
-	for _, change := range set.Changes {
-		if change.Kind != model.Plugins {
-			continue
-		}
-		if change.Before != nil {
-			s.remove(change.ID, change.Before)
-		}
-		if change.Op == store.Put {
-			s.add(change.ID, change.Body)
-		}
-	}
-
-	s.at = set.To
-	return true
 }
 
 func (s *PluginSummary) add(id string, body []byte) {

@@ -30,6 +30,8 @@ type View struct {
 	Dialect *dialect.Dialect
 	// Now is the clock by which entities expire.
 	Now func() time.Time
+	// Cases is shared by the views of all workspaces.
+	Cases *CaseIndex
 }
 
 // In returns the view of another workspace.
