@@ -38,6 +38,22 @@ func VisibilityOf(f *schema.Field, outer schema.Visibility) schema.Visibility {
 type masker struct {
 	paths   []string
 	secrets Secrets
+	// leftovers are the places where the placeholder stood before the masking.
+	leftovers []Leftover
+}
+
+// Leftover is a place where an entity has the placeholder instead of a secret.
+type Leftover struct {
+	Path string
+	// Encrypted is set for a field that is declared as a secret, and not merely assumed to be one.
+	Encrypted bool
+}
+
+// Leftovers returns the places where o has the placeholder as Entity would put it there, as in a copy of a masked response.
+func Leftovers(s *schema.Schema, o schema.Object) []Leftover {
+	var m masker
+	m.entity(s, o)
+	return m.leftovers
 }
 
 // location is where a value is in an entity, and what it inherits from its containers.
@@ -123,7 +139,11 @@ func (m *masker) value(at location, f *schema.Field, v any) any {
 		if f.Unsupported && f.Default == v {
 			return v
 		}
+		before := len(m.secrets)
 		masked := maskString(v, at.visibility, m.hide)
+		if slices.Contains(m.secrets[before:], Placeholder) && f.Default != v {
+			m.leftovers = append(m.leftovers, Leftover{at.path, at.encrypted})
+		}
 		if masked != v {
 			m.paths = append(m.paths, at.path)
 		}
@@ -154,6 +174,7 @@ func (m *masker) mapValue(at location, f *schema.Field, o schema.Object) schema.
 		at.visibility = schema.Secret
 	}
 	before := len(m.paths)
+	leftoversBefore := len(m.leftovers)
 	out := m.object(at, o, func(name string) *schema.Field {
 		if secretKeys {
 			return memberOf(f, name)
@@ -165,6 +186,9 @@ func (m *masker) mapValue(at location, f *schema.Field, o schema.Object) schema.
 	}
 	m.secrets = slices.AppendSeq(m.secrets, maps.Keys(o))
 	m.paths = append(m.paths[:before], at.path) // the paths of the values contain the keys
+	if o[Placeholder] != nil || len(m.leftovers) > leftoversBefore {
+		m.leftovers = append(m.leftovers[:leftoversBefore], Leftover{at.path, at.encrypted})
+	}
 	return schema.Object{Placeholder: Placeholder}
 }
 

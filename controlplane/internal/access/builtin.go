@@ -11,9 +11,9 @@ type Role string
 
 // Roles of admin tokens. Each includes the permissions of the previous one.
 const (
-	// Observer is ReadOnly with credentials and other secrets masked.
+	// Observer has the permissions of ReadOnly.
 	Observer Role = "observer"
-	// ReadOnly reads the configuration, including credentials, and the nodes.
+	// ReadOnly reads the nodes, and the configuration with credentials and other secrets masked.
 	ReadOnly Role = "read-only"
 	// Editor changes the configuration.
 	Editor Role = "editor"
@@ -51,7 +51,7 @@ var builtins = []builtinRole{
 	{name: SuperAdmin, comment: "Full access, including RBAC", read: allAreas, write: allAreas},
 	{name: string(Admin), comment: "Full access except RBAC, tokens and the audit log", read: unprivilegedAreas, write: unprivilegedAreas},
 	{name: string(Editor), comment: "Changes the configuration", read: unprivilegedAreas, write: configAreas, sluiceOnly: true},
-	{name: string(ReadOnly), comment: "Reads the configuration, including credentials", read: unprivilegedAreas},
+	{name: string(ReadOnly), comment: "Reads the configuration with secrets masked", read: unprivilegedAreas, masked: true},
 	{name: string(Observer), comment: "Reads the configuration with secrets masked", read: unprivilegedAreas, masked: true, sluiceOnly: true},
 }
 

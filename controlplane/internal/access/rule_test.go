@@ -120,7 +120,7 @@ func TestCallerManagesOnlyItsOwnPermissions(t *testing.T) {
 		{tokenRules(Editor, ""), tokenRules(Admin, "team")[0], true},
 		{tokenRules(Editor, ""), builtins[1].rules("")[0], false}, // the role admin
 		{tokenRules(Editor, ""), allow(Any, Any), false},
-		{tokenRules(Observer, ""), tokenRules(ReadOnly, "")[0], false},
+		{tokenRules(Observer, ""), tokenRules(Editor, "")[0], false},
 		{tokenRules(ReadOnly, ""), tokenRules(Observer, "")[0], true},
 		{noConsumers, allow("team", "/services"), true},
 		{noConsumers, allow("default", "/debug/node/log-level"), true},

@@ -143,12 +143,12 @@ func TestTokensAreRequired(t *testing.T) {
 	}
 
 	r = httptest.NewRequestWithContext(t.Context(), "OPTIONS", "/services", nil)
-	r.Header.Set("Origin", "https://manager.example")
+	r.Header.Set("Origin", "https://example.com")
 	r.Header.Set("Access-Control-Request-Headers", "Kong-Admin-Token")
 	w = httptest.NewRecorder()
 	g.api.ServeHTTP(w, r)
 	if w.Code != 204 || w.Header().Get("Access-Control-Allow-Headers") != "Kong-Admin-Token" ||
-		w.Header().Get("Access-Control-Allow-Origin") != "https://manager.example" {
+		w.Header().Get("Access-Control-Allow-Origin") != "https://example.com" {
 		t.Errorf("a preflight: %d %v", w.Code, w.Header())
 	}
 
@@ -211,7 +211,7 @@ func TestRolesByMethodAndPath(t *testing.T) {
 		{"POST", "/ca_certificates", `{}`, "ea"}, // shared by all workspaces
 		{"POST", "/other/ca_certificates", `{}`, "ea"},
 		{"POST", "/other/config", `{}`, "ea"},
-		{"GET", "/config", "", "rea"},
+		{"GET", "/config", "", "ea"},
 		{"POST", "/config", `{"_format_version":"3.0"}`, "ea"},
 		{"DELETE", "/cache", "", "ea"},
 		{"GET", "/clustering/data-planes", "", "rea"},

@@ -137,18 +137,103 @@ func TestNoEndpointExposesOtherWorkspaces(t *testing.T) {
 	}
 }
 
-func TestObserverSeesNoSecrets(t *testing.T) {
+func TestReadersSeeNoSecrets(t *testing.T) {
 	g := newTenants(t, nil)
 	id := uuid.NewString()
 	g.seed("/pay", id, "s3cr3t")
-	observer := g.createToken(access.TokenRequest{Role: access.Observer})
-	for pattern := range g.api.Areas() {
-		path := "/pay" + pathParameter.ReplaceAllString(pattern, id)
-		(&response{t: t, request: path, body: g.send("GET", path, observer, "").Body.String()}).wantAbsent("s3cr3t")
+	g.wantStatus(200, g.root, `PATCH /pay/key-auths/`+id+` {"key":"s3cr3t2"}`)
+	user := g.createUser("user", `"workspace":"*","endpoint":"/status","actions":"read"`)
+	g.wantStatus(201, g.root, `POST /rbac/users/user/roles {"roles":"read-only"}`)
+
+	values := []string{id, "seeded"}
+	for revision := range 20 {
+		values = append(values, fmt.Sprint(revision))
 	}
-	g.wantStatus(200, observer, "GET /pay/key-auths").wantBody(`"key":"******"`).wantBody("seeded")
-	g.wantStatus(403, observer, "GET /pay/config", "GET /pay/key-auths?name_contains=s3", "GET /proxy-cache/x", `POST /services {"host":"h"}`)
-	g.wantStatus(200, g.createToken(access.TokenRequest{Role: access.ReadOnly}), "GET /pay/key-auths").wantBody("s3cr3t")
+
+	for _, reader := range []string{
+		user,
+		g.createToken(access.TokenRequest{Role: access.Observer}),
+		g.createToken(access.TokenRequest{Role: access.ReadOnly}),
+		g.createToken(access.TokenRequest{Role: access.ReadOnly, Workspace: "pay"}),
+	} {
+		paths := map[string]bool{}
+		for pattern := range g.api.Areas() {
+			for _, value := range values {
+				path := pathParameter.ReplaceAllString(pattern, value)
+				paths[path] = true
+				paths["/pay"+path] = true
+			}
+			paths["/pay"+pathParameter.ReplaceAllString(pattern, id)+"?expand=names&sort_by=id&tags=seeded"] = true
+		}
+		for path := range paths {
+			(&response{t: t, request: path, body: g.send("GET", path, reader, "").Body.String()}).wantAbsent("s3cr3t")
+		}
+
+		g.wantStatus(200, reader, "GET /pay/key-auths").wantBody(`"key":"******"`).wantBody("seeded")
+		g.wantStatus(200, reader, "GET /pay/key-auths?search=s3cr3t", "GET /pay/history?search=s3cr3t").wantBody(`"data":[]`)
+		g.wantStatus(403, reader, "GET /pay/config", "GET /pay/key-auths?name_contains=s3", "GET /proxy-cache/x", `POST /services {"host":"h"}`)
+		g.wantStatus(403, reader, "GET /pay/config/sync").wantBody("a custom role")
+	}
+}
+
+// No write stores what a masked reader has read.
+func TestMaskedValuesAreNeverStored(t *testing.T) {
+	g := newTenants(t, nil)
+	id := uuid.NewString()
+	g.seed("", id, "s3cr3t")
+	g.wantStatus(201, g.root, `POST /consumers/c/basic-auth {"username":"b","password":"s3cr3t"}`,
+		`POST /routes {"headers":{"x-key":["s3cr3t"]}}`, `POST /routes {"expression":"http.headers.x_key == \"s3cr3t\""}`)
+	for name, config := range map[string]string{
+		"request-transformer": `{"add":{"headers":["X-Key:s3cr3t"]}}`,
+		"zipkin":              `{"http_endpoint":"http://user:s3cr3t@shown.test/"}`,
+		"rate-limiting":       `{"minute":1,"redis_password":"s3cr3t"}`,
+		"session":             `{"secret":"s3cr3t"}`,
+	} {
+		g.wantStatus(201, g.root, `POST /plugins {"name":"`+name+`","config":`+config+`}`)
+	}
+	before := g.wantStatus(200, g.root, "GET /config").body
+
+	reader := g.createToken(access.TokenRequest{Role: access.ReadOnly})
+	copies := 0
+	for collection, kind := range map[string]string{
+		"routes": "routes", "upstreams": "upstreams", "plugins": "plugins", "key-auths": "keyauth_credentials", "jwts": "jwt_secrets",
+		"hmac-auths": "hmacauth_credentials", "basic-auths": "basicauth_credentials", "oauth2": "oauth2_credentials",
+	} {
+		var page struct{ Data []json.RawMessage }
+		g.wantStatus(200, reader, "GET /"+collection).decode(&page)
+		for _, row := range page.Data {
+			if !strings.Contains(string(row), "******") {
+				continue
+			}
+			copies++
+
+			path := "/" + collection + "/" + (&response{t: t, body: string(row)}).id()
+			document := fmt.Sprintf(`{"_format_version":"3.0",%q:[%s]}`, kind, row)
+			for _, write := range []string{
+				"PUT " + path + " " + string(row), "PATCH " + path + " " + string(row), "POST /config?merge=1 " + document,
+				fmt.Sprintf(`POST /batch {"operations":[{"method":"PUT","path":%q,"body":%s}]}`, path, row),
+			} {
+				r := g.wantStatus(400, g.root, write)
+				if !strings.Contains(write, `"http_endpoint":"******"`) { // the schema refuses that first
+					r.wantBody("stands for a masked secret")
+				}
+			}
+		}
+	}
+	if after := g.wantStatus(200, g.root, "GET /config").body; after != before || copies < 13 {
+		t.Errorf("after %d masked copies, the configuration is\n%s\nwant\n%s", copies, after, before)
+	}
+
+	g.wantStatus(400, g.root, `POST /config?merge=1 {"_format_version":"3.0","_transform":false,"keyauth_credentials":[{"consumer":"c","key":"******"}]}`)
+
+	// An export may mean the asterisks, and what is stored passes again.
+	const redacting = `"routes":[{"name":"redacted","paths":["/r"],"plugins":[{"name":"response-transformer","config":{"replace":{"json":["card:******"]}}}]}]}`
+	g.wantStatus(400, g.root, `POST /config?merge=1 {"_format_version":"3.0",`+redacting)
+	g.wantStatus(200, g.root, `POST /config?merge=1 {"_format_version":"3.0","_transform":false,`+redacting, `POST /config?merge=1 {"_format_version":"3.0",`+redacting)
+
+	// Asterisks that masking would not have put there are obeyed.
+	g.wantStatus(201, g.root, `POST /consumers/c/key-auth {"key":"a******"}`, `POST /consumers {"username":"******"}`,
+		`POST /plugins {"name":"response-transformer","config":{"replace":{"json":["card:****"]}}}`)
 }
 
 func TestExplainStaysInTheWorkspace(t *testing.T) {
@@ -163,7 +248,7 @@ func TestExplainStaysInTheWorkspace(t *testing.T) {
 	g.wantStatus(200, g.team, "GET /team/routes/explain?path=/").wantBody(`"matched":false`).wantAbsent(id).wantAbsent("s3cr3t").wantAbsent("from-vault")
 	g.wantStatus(200, g.root, "GET /routes/explain?path=/").wantBody("s3cr3t").wantAbsent("from-vault")
 	g.wantStatus(200, g.createToken(access.TokenRequest{Role: access.ReadOnly, Workspace: "pay"}), "GET /pay/routes/explain?path=/").
-		wantBody("s3cr3t").
+		wantAbsent("s3cr3t").
 		wantAbsent("from-vault")
 	g.wantStatus(200, g.createToken(access.TokenRequest{Role: access.Observer}), "GET /routes/explain?path=/").wantBody("Authorization").wantAbsent("s3cr3t")
 }
@@ -206,11 +291,11 @@ func TestForeignOriginsCannotWrite(t *testing.T) {
 	form := func(origin string) headers {
 		return headers{"Origin": origin, "Content-Type": "application/x-www-form-urlencoded"}
 	}
-	for _, origin := range []string{"https://other.test", "null", "http://gui.test", "https://gui.test:8443", "https://gui.test.other.test", s.URL} {
+	for _, origin := range []string{"https://other.test", "null", "http://gui.test", "https://gui.test:8443", "https://gui.test.other.test", "http://localhost:1"} {
 		s.do("POST", "/services", form(origin), "host=h").wantStatus(403).wantBody("admin_gui_url")
 		s.do("OPTIONS", "/services", form(origin), "").wantStatus(403)
 	}
 	s.do("GET", "/services", nil, "").wantStatus(200).wantBody(`"data":[]`)
 	s.do("POST", "/services", form("https://gui.test"), "host=h").wantStatus(201)
-	newServer(t, nil).do("POST", "/services", form("https://other.test"), "host=h").wantStatus(201)
+	newServer(t, nil).do("POST", "/services", form("https://other.test"), "host=h").wantStatus(403)
 }

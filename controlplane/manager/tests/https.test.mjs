@@ -147,12 +147,12 @@ describe('automatic HTTPS', { skip: !base && 'HTTPS_PLANE is not set: the Go tes
     await row(page, 'late.test').getByRole('button', { name: 'Retry' }).waitFor()
   })
 
-  for (const [role, state] of [['read-only', 'Issued'], ['observer', 'Unknown']]) {
+  for (const role of ['read-only', 'observer']) {
     test(`the role ${role} sees failures, and is offered no action`, async () => {
       const reader = await tab({ base, api, token: (await call('POST', '/admin-tokens', { name: role, role })).token })
       await reader.open('/certificates')
       await reaches(reader.page, 'late.test', 'Failed')
-      await reaches(reader.page, 'shop.test', state)
+      await reaches(reader.page, 'shop.test', 'Unknown')
       assert.match(await reader.page.getByTestId('acme-obstacle').innerText(), /Your role may not add names/)
       assert.equal(await reader.page.getByTestId('automatic-https').getByRole('button', { name: /Add|Retry|Order|Remove/ }).count(), 0)
       await reader.check()

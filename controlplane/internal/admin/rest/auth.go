@@ -60,7 +60,7 @@ func hostOf(address string) string {
 func (c *Call) checkAccess(t *Router, e *Endpoint) error {
 	s := c.server
 	who := c.Caller
-	if reason := s.originRefusal(c.Request); reason != "" {
+	if reason := s.pages.refusal(c.Request); reason != "" {
 		who.DenyReason = reason
 		return NewError(http.StatusForbidden, reason)
 	}
@@ -115,7 +115,13 @@ func (c *Call) authorize(p *access.Principal, attrs access.Attributes) (err erro
 		if p.Workspace != "" {
 			who.DenyReason += " of workspace " + p.Workspace
 		}
-		return NewError(http.StatusForbidden, fmt.Sprintf(msgNoPermission, p.Name, attrs.Action))
+
+		message := fmt.Sprintf(msgNoPermission, p.Name, attrs.Action)
+		attrs.Unmaskable = false
+		if p.Allows(attrs) {
+			message += " (its secrets cannot be masked: you need the role editor, or a custom role with a rule that reads it)"
+		}
+		return NewError(http.StatusForbidden, message)
 	}
 
 	c.Ctx = access.WithGrant(c.Ctx, who.Grant)
