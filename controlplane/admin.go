@@ -120,6 +120,8 @@ func (c *ControlPlane) adminOptions(revisions *history.History) admin.Options {
 		EnforceTokens:  c.s.Bool("enforce_rbac"),
 		TokenHeader:    c.s.String("rbac_auth_header"),
 		AllowedOrigins: c.s.List("admin_gui_url"),
+		UIListeners:    c.uiListeners,
+		PublicURL:      c.s.String("admin_gui_api_url"),
 		Audit:          c.audit,
 
 		Problems:      c.problems,

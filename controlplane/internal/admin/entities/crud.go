@@ -189,9 +189,8 @@ func (k resource) remove(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 	w, err := c.Catalog().Delete(c.Ctx, k.def, key, scope)
-	if err != nil {
-		return rest.Response{}, rest.MapNotFound(err, k.def, c.Params[len(c.Params)-1])
+	if err := reportDeletion(c, k.def, scope, w, err); err != nil {
+		return rest.Response{}, err
 	}
-	reportDeletion(c, k.def, w)
 	return c.FinishWrite(w.Position, rest.Response{Status: http.StatusNoContent})
 }

@@ -52,6 +52,7 @@ func (w *entityWrite) run() error {
 		(*entityWrite).validate,
 		(*entityWrite).checkNotExpired,
 		(*entityWrite).settleKey,
+		(*entityWrite).checkUnmasked,
 		(*entityWrite).checkCredential,
 		(*entityWrite).checkHeaderFields,
 		(*entityWrite).checkRouteSize,
@@ -125,6 +126,8 @@ func (w *entityWrite) validate() (err error) {
 }
 
 func (w *entityWrite) checkNotExpired() error { return validate.NotExpired(w.k, w.out, w.stored) }
+
+func (w *entityWrite) checkUnmasked() error { return validate.Unmasked(w.k, w.in, w.out, w.stored) }
 
 func (w *entityWrite) checkRouteSize() error { return validate.RouteSize(w.k, w.out, w.stored) }
 

@@ -28,6 +28,9 @@ func (c *Catalog) Prepare(def *entity.Def, in, stored schema.Object) (schema.Obj
 	if err != nil {
 		return nil, k.Mask(c.o.Kinds.Explain(def, in, err), in, stored)
 	}
+	if err := validate.UnmaskedIfCertain(k, in, o, stored); err != nil {
+		return nil, err
+	}
 	if err := validate.RouteSize(k, o, stored); err != nil {
 		return nil, err
 	}

@@ -126,7 +126,7 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 		return nil, err
 	}
 
-	c.view = &query.View{Kinds: c.kinds, Read: o.Store.View, Dialect: o.Dialect, Now: o.Now}
+	c.view = &query.View{Kinds: c.kinds, Read: o.Store.View, Dialect: o.Dialect, Now: o.Now, Cases: &query.CaseIndex{Store: o.Store}}
 	c.expiries = expiry.NewQueue(c.kinds)
 	c.revocations = review.NewRevocationIndex(c.storedKinds)
 	c.denials = denial.Rules{Kinds: c.kinds, CanRefuse: o.CanRefuse}

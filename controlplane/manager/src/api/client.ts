@@ -71,7 +71,7 @@ async function isOriginRefusal(error: AxiosError): Promise<boolean> {
   if (error.code !== AxiosError.ERR_NETWORK) {
     return error.response?.status === 403 && String(error.response.data).includes('add its URL to admin_gui_url')
   }
-  const responds = (mode: RequestMode) => fetch(`${config.adminURL}/whoami`, { mode, cache: 'no-store' }).then(() => true, () => false)
+  const responds = (mode: RequestMode) => fetch(`${config.adminURL}/whoami`, { method: 'HEAD', mode, cache: 'no-store' }).then(() => true, () => false)
   return await responds('no-cors') && !await responds('cors')
 }
 

@@ -27,6 +27,7 @@ func (r *replacer) review(k *model.Kind, p *pendingEntity) error {
 	r.warnOfVariables(k, p)
 	r.warnOfUnseenKey(k, p)
 	return cmp.Or(
+		r.checkUnmasked(k, p),
 		r.checkSelection(k, p),
 		r.checkCopy(k, p),
 		r.checkCustomer(k, p),

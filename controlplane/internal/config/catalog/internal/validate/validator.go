@@ -105,6 +105,9 @@ func (v *Validator) Standalone(k *model.Kind, in schema.Object) error {
 	if err != nil {
 		return v.o.Kinds.Explain(k.Def, in, err)
 	}
+	if err := Unmasked(k, in, o, nil); err != nil {
+		return err
+	}
 	if err := RouteSize(k, o, nil); err != nil {
 		return err
 	}
