@@ -15,6 +15,11 @@ import (
 // stepsDocument has entities that the changelog's upgrade steps affect, and on the route "safe" some that they do not.
 const stepsDocument = `_format_version: "3.0"
 ca_certificates: [{id: 00000000-0000-4000-8000-000000000001, cert: $CA}]
+vaults:
+- {name: hcv, prefix: kv, config: {host: vault.test, port: 8200, protocol: http, token: t}}
+- {name: env, prefix: variables}
+plugins:
+- {name: acme, config: {account_email: a@b.test}}
 services:
 - {name: tls, url: "https://a.test/"}
 - {name: unverified, url: "https://a.test", tls_verify: false}
@@ -37,7 +42,8 @@ services:
     - {name: openid-connect, config: {issuer: "http://localhost:9", client_id: [shop]}}
     - {name: hmac-auth}
     - {name: forward-auth, config: {url: "http://auth.test"}}
-    - {name: ai-mcp-proxy, config: {mode: listener, server: {tag: t}}}
+    - {name: ai-mcp-proxy, config: {mode: listener, server: {tag: t}, default_acl: [{deny: [ann]}]}}
+    - {name: opentelemetry, config: {traces_endpoint: "http://traces.test"}}
     - {name: mtls-auth, config: {ca_certificates: [00000000-0000-4000-8000-000000000001]}}
     - {name: proxy-cache, config: {strategy: memory}}
     - {name: cors, config: {credentials: true}}
@@ -64,6 +70,7 @@ var affectedBySteps = []string{
 	"r", "part", "moved", "mirrored",
 	"proxy-cache", "http-log", "cors", "ai-mcp-proxy grpc-web",
 	"response-transformer", "ai-prompt-guard", "ai-request-transformer", "aws-lambda", "grpc-web",
+	"opentelemetry", "hcv", "acme", "ai-mcp-proxy",
 }
 
 // TestUpgradeFromReleaseSteps runs the changelog's jq lines against the last release.
