@@ -152,7 +152,10 @@ func TestLintNamesRepeatedKeys(t *testing.T) {
 	for _, names := range [][]string{files[:1], files} {
 		var out strings.Builder
 		err := LintFiles(t.Context(), Options{Settings: s}, nil, names, &out)
-		if want := regexp.MustCompile(`a.json:2: services\S+host: given more than once`); len(want.FindAllString(fmt.Sprint(&out, err), -1)) != 1 || err == nil {
+		if want := regexp.MustCompile(
+			`a.json:2: services\S+host: given more than once`,
+		); len(want.FindAllString(fmt.Sprint(&out, err), -1)) != 1 ||
+			err == nil {
 			t.Errorf("%d files: got %q, %v, want %q once", len(names), &out, err, want)
 		}
 	}

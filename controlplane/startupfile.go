@@ -43,7 +43,9 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context, open fileOpene
 		return nil
 	}
 	if file.Role == state.FileIgnored {
-		c.log.Warn("ignored " + file.Setting + `: database is set to postgres; remove that setting or set it to off to run from the file, or load it once with "apply"`)
+		c.log.Warn(
+			"ignored " + file.Setting + `: database is set to postgres; remove that setting or set it to off to run from the file, or load it once with "apply"`,
+		)
 		return nil
 	}
 

@@ -66,8 +66,10 @@ func TestEveryListObeysOrRefusesEveryFilter(t *testing.T) {
 	g, id := newListFixture(t)
 
 	// These are reports, not lists of entities.
-	reports := []string{"/endpoints", "/history", "/rollouts", "/clustering/problems", "/clustering/route-collisions", "/clustering/unhealthy-targets",
-		"/clustering/revisions", "/routes/{routes}/plugin-chain"}
+	reports := []string{
+		"/endpoints", "/history", "/rollouts", "/clustering/problems", "/clustering/route-collisions", "/clustering/unhealthy-targets",
+		"/clustering/revisions", "/routes/{routes}/plugin-chain",
+	}
 
 	obeyed := map[string]bool{}
 	for pattern := range g.api.Areas() {

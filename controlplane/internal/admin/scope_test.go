@@ -229,7 +229,12 @@ func TestMaskedValuesAreNeverStored(t *testing.T) {
 	// An export may mean the asterisks, and what is stored passes again.
 	const redacting = `"routes":[{"name":"redacted","paths":["/r"],"plugins":[{"name":"response-transformer","config":{"replace":{"json":["card:******"]}}}]}]}`
 	g.wantStatus(400, g.root, `POST /config?merge=1 {"_format_version":"3.0",`+redacting)
-	g.wantStatus(200, g.root, `POST /config?merge=1 {"_format_version":"3.0","_transform":false,`+redacting, `POST /config?merge=1 {"_format_version":"3.0",`+redacting)
+	g.wantStatus(
+		200,
+		g.root,
+		`POST /config?merge=1 {"_format_version":"3.0","_transform":false,`+redacting,
+		`POST /config?merge=1 {"_format_version":"3.0",`+redacting,
+	)
 
 	// Asterisks that masking would not have put there are obeyed.
 	g.wantStatus(201, g.root, `POST /consumers/c/key-auth {"key":"a******"}`, `POST /consumers {"username":"******"}`,

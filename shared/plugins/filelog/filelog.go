@@ -41,7 +41,9 @@ var pluginSchema = &schema.Schema{
 		schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...),
 		schema.PluginConfig(
 			schema.Field{Name: "path", Type: schema.String, Required: true, Match: "^[^*&%%\\`]+$", Err: "not a valid filename"}.
-				Reaching(schema.ReachFiles).Described("Path of the log file. It is created if missing; its directory must exist. The gateway's own files are refused."),
+				Reaching(
+					schema.ReachFiles,
+				).Described("Path of the log file. It is created if missing; its directory must exist. The gateway's own files are refused."),
 			schema.Field{Name: "reopen", Type: schema.Boolean, Default: false, Required: true}.
 				Described("Reopen the file for every write. Otherwise a renamed or deleted file is replaced within a second."),
 			schema.CustomFieldsByLua(),

@@ -201,9 +201,12 @@ func TestVaultLogins(t *testing.T) {
 	t.Run("static role", func(t *testing.T) {
 		var reads atomic.Int32
 		r := newFixture(t)
-		configureHCV(r.Vaults, fields{"token": "t", "mount": "database", "kv": "v1", "ttl": 3600, "port": listen(t, func(w http.ResponseWriter, _ *http.Request) {
-			_, _ = fmt.Fprintf(w, `{"data":{"password":"p%d","last_vault_rotation":"2026-01-01T00:00:00Z","rotation_period":600,"ttl":100}}`, reads.Add(1))
-		})})
+		configureHCV(
+			r.Vaults,
+			fields{"token": "t", "mount": "database", "kv": "v1", "ttl": 3600, "port": listen(t, func(w http.ResponseWriter, _ *http.Request) {
+				_, _ = fmt.Fprintf(w, `{"data":{"password":"p%d","last_vault_rotation":"2026-01-01T00:00:00Z","rotation_period":600,"ttl":100}}`, reads.Add(1))
+			})},
+		)
 		for _, want := range []string{"p1", "p1", "p2"} {
 			r.expect(t, "{vault://kv/static-creds/app/password}", want)
 			r.now = r.now.Add(time.Minute)

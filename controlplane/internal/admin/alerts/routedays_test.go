@@ -192,7 +192,8 @@ var writeIncidents = []day{
 		name: "a deploy deletes a route, and breaks another's path",
 		clients: []client{
 			usual, then(lostAt(18)),
-			{service: "b", to: onset, every: second, gets: ok}, {service: "b", from: onset, every: second, gets: lostAt(19)},
+			{service: "b", to: onset, every: second, gets: ok},
+			{service: "b", from: onset, every: second, gets: lostAt(19)},
 		},
 		acts: acts{onset: inTurn(write("routes", "a", ""), write("routes", "b", `{"paths":["/typo"],"service":{"id":"b"}}`))},
 		want: []post{{lostAndUndone("a", 18) + also + lostAndUndone("b", 19), onset, lostRoute.by}},

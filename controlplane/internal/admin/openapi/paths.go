@@ -126,7 +126,10 @@ func (a *API) describeKind(o schema.Object, method string, e *Endpoint) {
 				ref("parameters/Effect"),
 			}
 		}
-		responses["204"] = schema.Object{"description": "Deleted, or did not exist and no other entity was meant.", "headers": schema.Object{"X-Sluice-Revision": ref("headers/Revision")}}
+		responses["204"] = schema.Object{
+			"description": "Deleted, or did not exist and no other entity was meant.",
+			"headers":     schema.Object{"X-Sluice-Revision": ref("headers/Revision")},
+		}
 		responses["412"] = ref("responses/PreconditionFailed")
 	default:
 		o["summary"] = "Update one of the " + kind

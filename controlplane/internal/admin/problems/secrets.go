@@ -88,7 +88,10 @@ func (w secretWalk) checkText(f *schema.Field, text, path string, isSecret bool)
 	case hasReference && !f.Referenceable:
 		refuse(" is not referenceable, so its vault reference is used literally", "Give the value itself, or use a field that is referenceable.")
 	case hasReference && !schema.IsReference(text):
-		refuse(" has a vault reference inside a longer string, which is used literally", "Make the reference the whole value, and put any prefix into the secret.")
+		refuse(
+			" has a vault reference inside a longer string, which is used literally",
+			"Make the reference the whole value, and put any prefix into the secret.",
+		)
 	case !hasReference && isSecret && hint.IsUnexpanded(text):
 		refuse(" looks like a variable that nothing has expanded, so that text is the secret", "Give the value itself; "+hint.ForVariable+".")
 	}

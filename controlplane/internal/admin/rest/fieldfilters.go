@@ -102,7 +102,10 @@ func (c *Call) findParentID(parameter string, parent *entity.Def, text string) (
 
 	// A caller who may not read the entity does not learn whether it exists.
 	if !c.CanReadEntity(c.WorkspaceName, parent, o) && !c.CanReadEntityByName(c.WorkspaceName, parent, o) {
-		return "", NewError(http.StatusForbidden, fmt.Sprintf("%s: your role may not read /%s by this name; give the id", parameter, parent.Schema.Collection()))
+		return "", NewError(
+			http.StatusForbidden,
+			fmt.Sprintf("%s: your role may not read /%s by this name; give the id", parameter, parent.Schema.Collection()),
+		)
 	}
 	return schema.GetString(o, "id"), nil
 }

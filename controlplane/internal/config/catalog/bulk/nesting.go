@@ -61,7 +61,11 @@ func (r *replacer) settleReference(f model.Reference, p *pendingEntity) {
 
 	id, _ := r.resolveReference(f.Target, own)
 	if parentID, _ := r.resolveReference(f.Target, parent.Reference); isNested && parentID != id {
-		reason = fmt.Sprintf("has %s, but the entry is nested under the one with %s; remove this field, or move the entry", describeWritten(f.Target, own), outer)
+		reason = fmt.Sprintf(
+			"has %s, but the entry is nested under the one with %s; remove this field, or move the entry",
+			describeWritten(f.Target, own),
+			outer,
+		)
 	}
 	if reason != "" {
 		p.contradictions = append(p.contradictions, schema.LostValue{Path: f.Field, Reason: reason, Contradicted: true})
