@@ -126,7 +126,7 @@ func (g *team) do(token, writes string) error {
 // rollback returns the write that restores the current revision.
 func (g *team) rollback() string {
 	newest := g.decode(g.read(rootToken, "/history?size=1"))["data"].([]any)[0].(schema.Object)
-	return fmt.Sprintf("POST /history/%v/restore {}", newest["revision"])
+	return fmt.Sprintf(`POST /history/%v/restore {"include_consumers":true}`, newest["revision"])
 }
 
 // call sends a request to the route as the tenant's client.
