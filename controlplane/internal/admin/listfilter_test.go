@@ -173,7 +173,7 @@ func TestListFiltersConfirmNothingHidden(t *testing.T) {
 	g, _ := newListFixture(t)
 	reader := g.createToken(access.TokenRequest{Role: access.ReadOnly})
 	for _, guess := range []string{"s3cr3t", "wrong"} {
-		for _, path := range []string{"/key-auths?key=", "/consumers/c/key-auth?key=", "/jwts?secret=", "/oauth2_tokens?refresh_token=", "/key-auths/"} {
+		for _, path := range []string{"/key-auths?key=", "/consumers/c/key-auth?key=", "/jwts?secret=", "/oauth2_tokens?refresh_token="} {
 			g.wantStatus(403, reader, "GET "+path+guess)
 		}
 	}

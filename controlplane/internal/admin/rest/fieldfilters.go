@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -91,6 +92,10 @@ func (c *Call) findParentID(parameter string, parent *entity.Def, text string) (
 	}
 	if member == "id" || parent == nil || parent.Schema.EndpointKey == "" {
 		return "", NewError(http.StatusBadRequest, parameter+": expected a UUID")
+	}
+
+	if g := c.Caller.Grant; g != nil && g.Masked && audit.HasSecretKey(parent) {
+		return "", secretFilterError(parameter)
 	}
 
 	o, err := c.Catalog().Get(c.Ctx, parent, catalog.Key{Value: text}, catalog.Scope{})

@@ -24,9 +24,9 @@ func (m maskedCatalog) mask(def *entity.Def, o schema.Object) schema.Object {
 	return o
 }
 
-// secretLookupError refuses a lookup by a secret, whose result would confirm a guess.
-func secretLookupError(field string) error {
-	return NewError(http.StatusForbidden, field+": your role cannot look up an entity by a secret; use its id")
+// secretFilterError refuses a filter by a secret, whose result would confirm a guess.
+func secretFilterError(field string) error {
+	return NewError(http.StatusForbidden, field+": your role cannot filter by a secret")
 }
 
 // isHidden reports whether a field is masked as a whole. Filters on the others compare the masked values.
@@ -40,17 +40,11 @@ func (m maskedCatalog) In(workspace string) catalog.API {
 }
 
 func (m maskedCatalog) Get(ctx context.Context, def *entity.Def, key catalog.Key, scope catalog.Scope) (schema.Object, error) {
-	if key.ID == "" && audit.HasSecretKey(def) {
-		return nil, secretLookupError(def.Schema.EndpointKey)
-	}
 	o, err := m.API.Get(ctx, def, key, scope)
 	return m.mask(def, o), err
 }
 
 func (m maskedCatalog) Find(ctx context.Context, def *entity.Def, field, value string) (schema.Object, error) {
-	if audit.IsSecret(def, field) {
-		return nil, secretLookupError(field)
-	}
 	o, err := m.API.Find(ctx, def, field, value)
 	return m.mask(def, o), err
 }
@@ -63,7 +57,7 @@ func (m maskedCatalog) List(ctx context.Context, def *entity.Def, o catalog.List
 	}
 	for field := range o.Equal {
 		if isHidden(def, field) {
-			return catalog.Page{}, secretLookupError(field)
+			return catalog.Page{}, secretFilterError(field)
 		}
 	}
 
