@@ -112,6 +112,15 @@ var routeIncidents = []day{
 		want: []post{routeOutage, {outage.text, 8 * minute, 9 * minute}},
 	},
 	{
+		name: "a route fails, and its backend before that is posted",
+		clients: []client{
+			{to: onset + 25*second, every: busy.every, gets: ok}, {from: onset + 25*second, every: busy.every, gets: dead},
+			{route: "checkout", from: onset, to: onset + 25*second, every: second, gets: broken},
+			{route: "checkout", from: onset + 25*second, every: second, gets: dead},
+		},
+		want: []post{{outage.text, onset, onset + 90*second}},
+	},
+	{
 		name:    "a backend returns, and a quiet route has no request to show it",
 		clients: []client{usual, between(onset, later, dead), between(later, 0, ok), checkout(0, onset, ok), checkout(onset, later, dead)},
 		want:    []post{outage, recovery},
@@ -286,6 +295,29 @@ var writeIncidents = []day{
 		want:    []post{{undoBoth, onset, lostRoute.by}},
 	},
 	{
+		name:    "a route's authentication is deleted, and then the route",
+		clients: []client{usual, then(lostAt(20))},
+		acts: acts{
+			0: write("plugins", "p", `{"name":"key-auth","route":{"id":"a"}}`), onset - second: write("plugins", "p", ""), onset: write("routes", "a", ""),
+		},
+		want: []post{{"`sluice rollback --only 20; sluice rollback --only 19`", onset, lostRoute.by}},
+	},
+	{
+		name:    "a route is deleted, and created again with a wrong path",
+		clients: []client{{route: "poll", to: onset, every: second, gets: ok}, {route: "poll", from: onset, every: second, gets: lostAt(18)}},
+		acts:    acts{onset: write("routes", "apoll", ""), onset + 2*second: write("routes", "new", `{"name":"poll","service":{"id":"a"}}`)},
+		want:    []post{{undoBoth, onset, lostRoute.by}},
+	},
+	{
+		name: "a route's move is undone",
+		clients: []client{
+			usual, {movedTo: "b", from: onset, to: later, every: usual.every, gets: unknownPath}, between(later, 0, ok),
+			{service: "b", every: 600 * ms, gets: ok},
+		},
+		acts: acts{onset: moveRoute, later: write("routes", "a", `{"service":{"id":"a"}}`)},
+		want: []post{{"`route a of service b`", onset, onset + 90*second}, {"Ended: Requests refused", later, later + 8*minute}},
+	},
+	{
 		name:    "a first repair does not help",
 		clients: []client{usual, then(dead)},
 		acts:    acts{onset: editService(`{"host":"u","port":81}`), onset + 15*second: editService(`{"host":"u","port":81,"retries":9}`)},
@@ -372,6 +404,11 @@ var innocentWrites = []day{
 	{
 		name:    "a route that only a scanner calls is deleted",
 		clients: []client{between(0, onset, unknownPath), then(lostAt(18))},
+		acts:    acts{onset: write("routes", "a", "")},
+	},
+	{
+		name:    "a route is deleted soon after its users have left it to a scanner",
+		clients: []client{between(0, onset-30*second, ok), {to: onset, every: 3 * second, gets: unknownPath}, {from: onset, every: 3 * second, gets: lostAt(18)}},
 		acts:    acts{onset: write("routes", "a", "")},
 	},
 	{

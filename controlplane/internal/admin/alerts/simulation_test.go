@@ -213,6 +213,7 @@ func (g *gateway) losses(now time.Duration) (list []nodereport.Loss) {
 		if r.unmatched {
 			l.Route = r.key.Route
 			l.Service = r.key.Service
+			l.Name = strings.TrimPrefix(r.key.Route, r.key.Service)
 		} else {
 			l.Certificate = "cert"
 			l.Name = "a.test"

@@ -3,6 +3,7 @@ package problems
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/harm"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
@@ -85,7 +86,7 @@ func describeLoss(e Entity, v *harm.Verdict) (p *Problem) {
 
 // ofLoss returns the write that a node has seen cause a loss, and the later ones of the same entities.
 func (w *recentWrites) ofLoss(l *nodereport.Loss) []*Write {
-	own := []touch{{touchesMatching, l.Route}, {touchesMatching, l.Service}}
+	own := []touch{{touchesMatching, l.Route}, {touchesMatching, l.Service}, {touchesRouteName, l.Workspace + l.Name}}
 	if l.Certificate != "" {
 		own = []touch{{touchesEntity, l.Certificate}}
 	}
@@ -95,8 +96,22 @@ func (w *recentWrites) ofLoss(l *nodereport.Loss) []*Write {
 	for _, touches := range [][]touch{own, append(own, touch{scope: touchesListeners})} {
 		found := slices.DeleteFunc(w.find(touches), isEarlier)
 		if len(found) > 0 && found[0].Revision <= l.Revision {
-			return found
+			return inOrder(append(found, w.removedPlugins(l, found[0].at)...))
 		}
 	}
 	return nil
+}
+
+// removedPlugins returns the deletions of a deleted route's plugins since shortly before its loss. Tools delete those
+// first, and the route must not come back without its authentication.
+func (w *recentWrites) removedPlugins(l *nodereport.Loss, lostAt time.Time) []*Write {
+	if w.deletedEntity(ref{kindRoutes, l.Route}) == nil {
+		return nil
+	}
+
+	touches := []touch{{touchesByRemoval, l.Route}}
+	if l.Service != "" {
+		touches = append(touches, touch{touchesByRemoval, l.Service})
+	}
+	return slices.DeleteFunc(w.find(touches), func(write *Write) bool { return !write.Reversible || lostAt.Sub(write.at) > writeLead })
 }

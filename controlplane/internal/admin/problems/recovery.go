@@ -105,7 +105,8 @@ func (r *recovery) entityOutcome(q *search, f *Fault) Outcome {
 
 	if id := f.Route(); id != "" {
 		route := q.read(ref{kindRoutes, id})
-		if route == nil || allows(route, kind) || (f.Hang && allows(route, abortedRequests)) {
+		hasMoved := route["service"] != nil && text(route, "service.id") != f.Entity.ID
+		if route == nil || hasMoved || allows(route, kind) || (f.Hang && allows(route, abortedRequests)) {
 			return Ended
 		}
 	}

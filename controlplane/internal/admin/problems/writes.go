@@ -60,6 +60,10 @@ const (
 	touchesMatching
 	// touchesListeners is a listener, or a CA certificate that one may trust.
 	touchesListeners
+	// touchesRouteName is any route with a name. The ID is its workspace's ID and that name.
+	touchesRouteName
+	// touchesByRemoval is the deletion of a plugin from the route or service with the ID.
+	touchesByRemoval
 )
 
 // recentWrites indexes the revisions of the last writeLife that operators and the Kubernetes controller have written.
@@ -150,6 +154,10 @@ func (w *recentWrites) index(tx store.Tx, set *store.ChangeSet, found map[touch]
 				addTouches(tx, ref{change.Kind, change.ID}, body, add)
 			}
 		}
+		if change.Op == store.Delete && change.Kind == kindPlugins {
+			plugin := schema.Peek(change.Before, "route", "service")
+			add(touchesByRemoval, cmp.Or(text(plugin, "route.id"), text(plugin, "service.id")))
+		}
 		if change.Op == store.Delete && slices.Contains([]string{kindRoutes, kindServices, kindCertificates}, change.Kind) {
 			r := ref{strings.Clone(change.Kind), strings.Clone(change.ID)}
 			w.deleted[r] = schema.Peek(slices.Clone(change.Before), schema.WorkspaceID, "name", "service", "tags")
@@ -194,6 +202,9 @@ func addTouches(tx store.Tx, r ref, body []byte, add func(touchScope, string)) {
 	case r.kind == kindRoutes:
 		add(touchesMatching, r.id)
 		add(touchesRouteOf, service)
+		if name := text(o, "name"); name != "" {
+			add(touchesRouteName, text(o, schema.WorkspaceID)+name)
+		}
 	case r.kind == kindServices:
 		add(touchesMatching, r.id)
 	case r.kind == kindListeners, r.kind == kindCACertificates:
@@ -227,8 +238,12 @@ func (w *recentWrites) find(touches []touch) (found []*Write) {
 		found = append(found, w.byTouch[t]...)
 	}
 	found = append(found, w.byTouch[touch{scope: touchesAll}]...)
-	slices.SortFunc(found, func(a, b *Write) int { return cmp.Compare(a.Revision, b.Revision) })
-	return slices.Compact(found)
+	return inOrder(found)
+}
+
+func inOrder(writes []*Write) []*Write {
+	slices.SortFunc(writes, func(a, b *Write) int { return cmp.Compare(a.Revision, b.Revision) })
+	return slices.Compact(writes)
 }
 
 // since returns the write that preceded a fault and all later ones, or nil. The fault began between from and to. The

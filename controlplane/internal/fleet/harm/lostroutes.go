@@ -51,18 +51,19 @@ func (r *Report) harmsUsers(l *nodereport.Loss, written time.Time, route []*inte
 		return 2*l.Requests > l.Handshakes
 	}
 
-	minuteBefore := func(end time.Time) int {
+	minuteBefore := func(end time.Time) tally {
 		end = end.Truncate(resolution)
-		return sumBetween(route, end.Add(-time.Minute), end).ok
+		return sumBetween(route, end.Add(-time.Minute), end)
 	}
-	successes := minuteBefore(written)
+	before, latest := minuteBefore(written), minuteBefore(r.now.Add(-resolution))
 	if l.ByPath >= minChanged {
-		return successes >= minMissed
+		refusedAnyway := max(0, before.refused-latest.refused)
+		return before.ok >= minMissed && int(l.ByPath)-refusedAnyway >= max(minChanged, refusedAnyway/lossesPerSuccess)
 	}
 
 	// The path "/" matches whatever a scanner tries, so successes must be missing too.
-	missing := successes - minuteBefore(r.now.Add(-resolution))
-	return missing >= minChanged && lossesPerSuccess*missing > successes
+	missing := before.ok - latest.ok
+	return missing >= minChanged && lossesPerSuccess*missing > before.ok
 }
 
 // sumLosses adds up what the nodes report of the same write and the same route or certificate.

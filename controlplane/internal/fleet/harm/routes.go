@@ -49,11 +49,19 @@ func (r *Report) judgeRoutes(histories map[Subject]*history) {
 
 		v.Subject = subject
 		own := sumBetween(h.intervals, v.Began.Truncate(resolution), r.now)
-		r.outages[subject] = v.isOutage(h, histories[Subject{Service: subject.Service}], r.services[subject.Service].lastProxied, r.now)
-		if r.outages[subject] && v.lostOf(&own) >= minChanged {
+		service, lastProxied := histories[Subject{Service: subject.Service}], r.services[subject.Service].lastProxied
+		r.outages[subject] = v.isOutage(h, service, lastProxied, r.now)
+		backendDied := service.harmedAfter(lastProxied, r.now)-h.harmedAfter(lastProxied, r.now) >= sampleErrors // that is the news
+		if r.outages[subject] && v.lostOf(&own) >= minChanged && !backendDied {
 			r.Verdicts = append(r.Verdicts, v)
 		}
 	}
+}
+
+// harmedAfter takes a time in Unix seconds.
+func (h *history) harmedAfter(at int64, now time.Time) int {
+	since := sumBetween(h.intervals, time.Unix(at+1, 0), now)
+	return since.harmed()
 }
 
 // judgeServices adds the verdicts on the rest of the services' requests. A route's errors are thus reported once, and
