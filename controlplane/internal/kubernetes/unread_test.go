@@ -41,6 +41,7 @@ const everyKind = `
 {kind: UDPIngress, metadata: {name: a}, spec: {rules: [{port: 9001, backend: {serviceName: a, servicePort: 53}}]}}
 {kind: KongPlugin, metadata: {name: a}, plugin: correlation-id}
 {kind: KongPlugin, metadata: {name: guard}, plugin: ip-restriction, config: {allow: [10.0.0.0/8]}}
+{kind: KongPlugin, metadata: {name: login}, plugin: key-auth}
 {kind: KongClusterPlugin, metadata: {name: a, labels: {global: 'true'}}, plugin: correlation-id}
 {kind: KongConsumer, metadata: {name: a, annotations: {konghq.com/plugins: a}}, username: a, credentials: [a], consumerGroups: [a]}
 {kind: KongConsumerGroup, metadata: {name: a}}
@@ -179,21 +180,29 @@ func TestAnnotationsAreObeyedOrReportedOnEveryKind(t *testing.T) {
 func TestAnIngressIsNotServedWithoutAProtectionThatItAsksFor(t *testing.T) {
 	c := newDecodedCluster(t)
 	for annotations, isRefused := range map[string]bool{
-		"ingress.kubernetes.io/auth-type=basic":                   true,
-		"ingress.kubernetes.io/whitelist-source-range=10.0.0.0/8": true,
-		"nginx.ingress.k8s.io/auth-url=http://auth.test/":         true,
-		"ingress.kubernetes.io/server-snippet=deny\tall;":         true,
-		"plugins.konghq.com=guard":                                true,
-		"konghq.io/plugins=guard":                                 true,
+		"ingress.kubernetes.io/auth-type=basic":                            true,
+		"ingress.kubernetes.io/whitelist-source-range=10.0.0.0/8":          true,
+		"nginx.ingress.k8s.io/auth-url=http://auth.test/":                  true,
+		"ingress.kubernetes.io/server-snippet=deny\tall;":                  true,
+		"konghq.io/plugins=login konghq.com/plugins=guard":                 true,
+		"ingress.kubernetes.io/auth-type=basic konghq.com/plugins=a,guard": true,
+		"konghq.io/protocols=https":                                        true,
+		"konghq.io/methods=GET":                                            true,
+		"plugins.konghq.com=guard":                                         true,
+		"konghq.io/plugins=guard":                                          true,
 		"ingress.kubernetes.io/auth-type=basic nginx.ingress.kubernetes.io/allowlist-source-range=10.0.0.0/8": true,
 
-		"ingress.kubernetes.io/rewrite-target=/":                                                                                false,
-		"ingress.kubernetes.io/auth-realm=a":                                                                                    false,
-		"ingress.kubernetes.io/whitelist-source-range=0.0.0.0/0":                                                                false,
-		"ingress.kubernetes.io/ssl-passthrough=false":                                                                           false,
-		"traefik.ingress.kubernetes.io/auth-type=basic":                                                                         false,
-		"plugins.konghq.com=guard konghq.com/plugins=guard":                                                                     false,
-		"ingress.kubernetes.io/auth-type=basic konghq.com/plugins=guard":                                                        false,
+		"ingress.kubernetes.io/rewrite-target=/":                                           false,
+		"ingress.kubernetes.io/auth-realm=a":                                               false,
+		"ingress.kubernetes.io/whitelist-source-range=0.0.0.0/0":                           false,
+		"ingress.kubernetes.io/ssl-passthrough=false":                                      false,
+		"traefik.ingress.kubernetes.io/auth-type=basic":                                    false,
+		"plugins.konghq.com=guard konghq.com/plugins=guard":                                false,
+		"konghq.io/plugins=a":                                                              false,
+		"konghq.io/protocols=http,https":                                                   false,
+		"konghq.io/plugins=gone konghq.com/plugins=guard":                                  false,
+		"ingress.kubernetes.io/whitelist-source-range=10.0.0.0/8 konghq.com/plugins=guard": false,
+		"ingress.kubernetes.io/auth-type=basic konghq.com/plugins=login":                   false,
 		"ingress.kubernetes.io/whitelist-source-range=10.0.0.0/8 nginx.ingress.kubernetes.io/allowlist-source-range=10.0.0.0/8": false,
 	} {
 		c.set(c.manifests[kinds.Ingress.Kind], func(u *unstructured.Unstructured) {

@@ -157,7 +157,7 @@ var service = graph.NewFunc("service", serviceKey.source, func(v *graph.View, k 
 	}
 	foreignpolicy.Warn(v, k.source(), s)
 	kong.WarnUnread(v, k.source(), s.Annotations)
-	plugins, pluginErr := kong.Plugins(v, k.source(), kong.PluginNames(s.Annotations))
+	plugins, pluginErr := kong.Plugins(v, k.source(), s.Annotations)
 	fields, err := serviceFields(v, k, s, p, protocol)
 	e := graph.Entity{Kind: "services", Fields: fields}
 	if err = cmp.Or(v.Rejection(), err, pluginErr); err == nil {

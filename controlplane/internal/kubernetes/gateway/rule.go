@@ -46,7 +46,7 @@ func (r *route) newRule(index int, spec ruleSpec, broken error) *rule {
 	rule.invalid = cmp.Or(broken, rule.parse(r.v))
 
 	var err error
-	if rule.plugins, err = kong.Plugins(r.v, r.ref, append(names, rule.filters.plugins...)); err != nil {
+	if rule.plugins, err = kong.Plugins(r.v, r.ref, r.object.GetAnnotations(), rule.filters.plugins...); err != nil {
 		r.unresolved = cmp.Or(r.unresolved, newProblem("InvalidPlugin", "spec.rules[%d]: %v", index, err))
 	}
 	if rule.filters.cors != nil && rule.plugins.Has("cors") {

@@ -60,7 +60,7 @@ func translateRoutes(v *graph.View, ing *networkingv1.Ingress) {
 		return
 	}
 
-	stray := nginx.StrayProtection(ing)
+	stray := nginx.StrayProtection(v, ing)
 	kong.WarnUnread(v, kinds.Ingress.Ref(ing), ing.Annotations, stray)
 
 	t := &translation{v: v, ing: ing, ref: kinds.Ingress.Ref(ing), class: classOf(v), err: v.Rejection()}
@@ -108,7 +108,7 @@ func (t *translation) readAnnotations() {
 	var err error
 	t.conditions, err = routing.TakeConditions(t.fields)
 	t.fail(err)
-	t.plugins, err = kong.Plugins(t.v, t.ref, kong.PluginNames(annotations))
+	t.plugins, err = kong.Plugins(t.v, t.ref, annotations)
 	if err != nil {
 		t.fail(fmt.Errorf("annotation %splugins: %w", kong.Prefix, err))
 	}

@@ -74,7 +74,7 @@ func (s *streamSource) readAnnotations(v *graph.View, all map[string]string) err
 	}
 	var conditionErr, pluginErr error
 	s.conditions, conditionErr = routing.TakeConditions(s.annotated)
-	s.plugins, pluginErr = kong.Plugins(v, s.ref, kong.PluginNames(all))
+	s.plugins, pluginErr = kong.Plugins(v, s.ref, all)
 	return cmp.Or(conditionErr, pluginErr)
 }
 

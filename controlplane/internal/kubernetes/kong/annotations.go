@@ -88,10 +88,6 @@ func kongAnnotations(all map[string]string) (names []string) {
 // applyAnnotations sets the tags and the fields that a scope's annotations map to directly. An unknown
 // annotation is an error, because it may be a misspelled restriction.
 func applyAnnotations(scope string, all map[string]string, fields schema.Object) error {
-	if err := RefuseStray(strayPlugins(all)); err != nil {
-		return err
-	}
-
 	for _, name := range kongAnnotations(all) {
 		a, known := lookupAnnotation(name)
 		if !known {

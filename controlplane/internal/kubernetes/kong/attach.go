@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
@@ -38,11 +37,11 @@ type instance struct {
 	subject subject
 }
 
-// Plugins resolves the plugins that a route or Service names. A name is that of a KongPlugin in the
+// Plugins resolves the plugins that a route or Service names, in its annotations or in more. A name is that of a KongPlugin in the
 // object's namespace, else of a KongClusterPlugin; "namespace:name" needs a ReferenceGrant. After an
 // error, the object must refuse all requests.
-func Plugins(v *graph.View, from graph.Ref, names []string) (PluginSet, error) {
-	return collectPlugins(v, from, names, func(key graph.Name) []subject {
+func Plugins(v *graph.View, from graph.Ref, annotations map[string]string, more ...string) (PluginSet, error) {
+	return collectPlugins(v, from, annotations, more, func(key graph.Name) []subject {
 		namedByRoutes.Publish(v, key, struct{}{})
 		list := slices.SortedFunc(maps.Keys(subjects.Values(v, key)), func(a, b subject) int { return cmp.Compare(a.id, b.id) })
 		if len(list) == 0 {
@@ -54,8 +53,8 @@ func Plugins(v *graph.View, from graph.Ref, names []string) (PluginSet, error) {
 
 // subjectPlugins resolves the plugins of a consumer or group. The result has only those that apply on
 // all routes.
-func subjectPlugins(v *graph.View, from graph.Ref, id string, names []string) (PluginSet, error) {
-	return collectPlugins(v, from, names, func(key graph.Name) []subject {
+func subjectPlugins(v *graph.View, from graph.Ref, id string, annotations map[string]string) (PluginSet, error) {
+	return collectPlugins(v, from, annotations, nil, func(key graph.Name) []subject {
 		subjects.Publish(v, key, subject{scopeOf(from.Kind), id})
 		if isNamedByRoutes.Call(v, key) {
 			return nil
@@ -66,14 +65,17 @@ func subjectPlugins(v *graph.View, from graph.Ref, id string, names []string) (P
 
 // collectPlugins returns an instance for each valid plugin and each subject that expand returns. It
 // continues after an error, so that what expand publishes does not depend on what it reads.
-func collectPlugins(v *graph.View, from graph.Ref, names []string, expand func(key graph.Name) []subject) (set PluginSet, firstErr error) {
+func collectPlugins(
+	v *graph.View, from graph.Ref, annotations map[string]string, more []string, expand func(key graph.Name) []subject,
+) (set PluginSet, firstErr error) {
 	type slot struct {
 		plugin  string
 		subject subject
 	}
 
+	firstErr = RefuseStray(strayProtection(v, from, annotations))
 	taken := map[slot]graph.Ref{}
-	for _, name := range names {
+	for _, name := range append(PluginNames(annotations), more...) {
 		key, p, err := findPlugin(v, from, name)
 		if err != nil {
 			if !p.optional {
@@ -100,10 +102,7 @@ func collectPlugins(v *graph.View, from graph.Ref, names []string, expand func(k
 }
 
 func findPlugin(v *graph.View, from graph.Ref, text string) (key graph.Name, p plugin, err error) {
-	key = graph.Name{Namespace: from.Name.Namespace, Name: text}
-	if namespace, name, ok := strings.Cut(text, ":"); ok {
-		key = graph.Name{Namespace: namespace, Name: name}
-	}
+	key = pluginKeyOf(from, text)
 	if !Granted(v, from, graph.Ref{Kind: kinds.KongPlugin.Kind, Name: key}) {
 		return key, p, absentError{kinds.ReferenceGrant.Blamef(graph.Name{}, "no ReferenceGrant allows the reference to KongPlugin %s", key)}
 	}

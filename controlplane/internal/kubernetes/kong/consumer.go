@@ -119,7 +119,7 @@ func addSubject(v *graph.View, ref graph.Ref, annotations map[string]string, spe
 	if added.err != nil {
 		return "", PluginSet{}, added.err
 	}
-	plugins, err := subjectPlugins(v, ref, added.id, PluginNames(annotations))
+	plugins, err := subjectPlugins(v, ref, added.id, annotations)
 	return added.id, plugins, cmp.Or(annotationErr, err)
 }
 

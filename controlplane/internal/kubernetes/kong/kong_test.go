@@ -24,7 +24,7 @@ import (
 var translators = append(slices.Clone(kong.Translators), graph.NewTranslator("route", kinds.Ingress, func(v *graph.View, o *networkingv1.Ingress) {
 	ref, fields := kinds.Ingress.Ref(o), schema.Object{"hosts": []any{"a.test"}}
 	kong.WarnUnread(v, ref, o.Annotations)
-	plugins, err := kong.Plugins(v, ref, kong.PluginNames(o.Annotations))
+	plugins, err := kong.Plugins(v, ref, o.Annotations)
 	err = cmp.Or(err, kong.ApplyRouteAnnotations(o.Annotations, fields))
 	id := v.Add("", graph.Entity{Kind: "routes", Fields: fields})
 	if err != nil {

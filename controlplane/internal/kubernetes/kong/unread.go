@@ -1,7 +1,6 @@
 package kong
 
 import (
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -40,7 +39,7 @@ var (
 // reports itself.
 func WarnUnread(v *graph.View, object graph.Ref, all map[string]string, refused ...string) {
 	if slices.Contains(pluginKinds, object.Kind) {
-		refused = append(refused, strayPlugins(all))
+		refused = append(refused, strayProtection(v, object, all))
 	}
 
 	v.WarnIgnoredAnnotations(object)
@@ -121,27 +120,6 @@ func whyMisplaced(kind *graph.Kind, scope string) string {
 }
 
 func hasNoEffect(kind *graph.Kind) string { return "has no effect on this " + kind.Name }
-
-// strayPlugins returns the annotation, if any, in which an object names its only plugins under a misspelled or obsolete prefix.
-func strayPlugins(all map[string]string) string {
-	if len(PluginNames(all)) > 0 {
-		return ""
-	}
-	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if MeantAnnotation(key) == Prefix+"plugins" && len(Split(all[key])) > 0 {
-			return key
-		}
-	}
-	return ""
-}
-
-// RefuseStray returns the error for an annotation that asks for a protection under a prefix that nothing reads, or nil for "".
-func RefuseStray(key string) error {
-	if key == "" {
-		return nil
-	}
-	return fmt.Errorf("annotation %s may restrict access, but nothing reads its prefix; write %s, or remove it", key, MeantAnnotation(key))
-}
 
 // isObsolete reports whether an annotation has a name that Kong's controller no longer reads.
 func isObsolete(key string) bool {

@@ -154,6 +154,7 @@ func (v Validator) SecretPaths(e graph.Entity) []string {
 // safeMessages start the messages that never quote a value.
 var safeMessages = []string{
 	"required field missing", "unknown field", "expected a ", "expected an ", "length must be ", "value should be between ", "not supported for ",
+	"looks like a variable", "has a vault reference inside", "is not referenceable",
 }
 
 // redactMessages replaces the messages about secret fields, and about the records that contain them.
@@ -176,13 +177,21 @@ func redactMessages(path string, messages any, secret []string) any {
 		}
 		return out
 	case string:
-		if slices.ContainsFunc(secret, func(s string) bool { return overlaps(path, s) }) &&
-			!slices.ContainsFunc(safeMessages, func(s string) bool { return strings.HasPrefix(messages, s) && !strings.ContainsAny(messages, `'":`) }) {
-			return "invalid (the reason is withheld because it may quote a Secret)"
+		if slices.ContainsFunc(secret, func(s string) bool { return overlaps(path, s) }) {
+			return safePartOf(messages)
 		}
 	}
 
 	return messages
+}
+
+// safePartOf returns the first sentence of a message, unless that may quote a value.
+func safePartOf(message string) string {
+	first, _, _ := strings.Cut(message, ". ")
+	if strings.ContainsAny(first, `'":`) || !slices.ContainsFunc(safeMessages, func(s string) bool { return strings.HasPrefix(first, s) }) {
+		return "invalid (the reason is withheld because it may quote a Secret)"
+	}
+	return first
 }
 
 // overlaps reports whether the field at a path, which ends with a dot, contains a secret field or is part

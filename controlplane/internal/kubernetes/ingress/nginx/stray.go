@@ -7,21 +7,34 @@ import (
 
 	networkingv1 "k8s.io/api/networking/v1"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
+	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kong"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// The protections that say who a client is.
+const (
+	login             = "login"
+	clientCertificate = "client certificate"
 )
 
 // StrayProtection returns an annotation that asks for a protection under a misspelled or obsolete prefix, such as
-// ingress.kubernetes.io/auth-type, or "". Beside a working one of the same kind, or beside plugins, it is a leftover and does not count.
-func StrayProtection(ing *networkingv1.Ingress) string {
-	if len(kong.PluginNames(ing.Annotations)) > 0 {
-		return ""
-	}
-
+// ingress.kubernetes.io/auth-type, or "". Beside a working one of the same kind, or a plugin in its place, it is a leftover.
+func StrayProtection(v *graph.View, ing *networkingv1.Ingress) string {
 	keys := slices.Sorted(maps.Keys(ing.Annotations))
 	for _, key := range keys {
 		protection := protectionOf(kong.MeantAnnotation(key), ing.Annotations[key])
 		givesIt := func(other string) bool { return protectionOf(other, ing.Annotations[other]) == protection }
-		if protection != "" && !slices.ContainsFunc(keys, givesIt) {
+		if protection == "" || slices.ContainsFunc(keys, givesIt) {
+			continue
+		}
+
+		role := pdk.RoleAuthorization
+		if protection == login || protection == clientCertificate {
+			role = pdk.RoleAuthentication
+		}
+		if !kong.NamesPluginWithRole(v, kinds.Ingress.Ref(ing), ing.Annotations, role) {
 			return key
 		}
 	}
@@ -37,9 +50,9 @@ func protectionOf(key, value string) string {
 	case !isNginx, value == "", !restrictsAccess(name, value) && !isRestrictingSnippet:
 		return ""
 	case strings.HasPrefix(name, "auth-tls"):
-		return "client certificate"
+		return clientCertificate
 	case strings.HasPrefix(name, "auth"):
-		return "login"
+		return login
 	case strings.HasPrefix(name, "whitelist"), strings.HasPrefix(name, "allowlist"):
 		if slices.Contains(kong.Split(value), "0.0.0.0/0") { // a chart's default, which allows all
 			return ""
