@@ -119,6 +119,13 @@ func TestExpiredKeyReturnsOnlyOnPurpose(t *testing.T) {
 
 		g.apply(mine)
 		g.sweepAfter(time.Hour)
+		g.apply(withKeys("select_tags: [a]", "u")) // a mistake, or a dump
+		g.apply(mine)
+		g.wantTimeLeft(0)
+
+		g.sweepAfter(367 * 24 * time.Hour)
+		g.apply(mine)
+		g.wantTimeLeft(0)
 		g.apply(withKeys("select_tags: [a]", "u"))
 		g.wantExpiries(0)
 		g.apply(mine)

@@ -12,7 +12,10 @@ import (
 )
 
 // A ttl in a document counts from the first time that the entity was declared. Later loads can only shorten the time left.
-// The store remembers that expiry until a document of the same scope no longer gives the entity a ttl.
+// The store remembers that expiry until a document gives the entity no ttl, or lacks it after minExpiryMemory.
+
+// minExpiryMemory keeps a wrong file, or a dump without the expired entity, from erasing the memory.
+const minExpiryMemory = 366 * 24 * time.Hour
 
 // keepExpiry replaces the ttl of in with the expiry that the entity already has or had, unless the ttl ends sooner.
 func (r *replacer) keepExpiry(k *model.Kind, p *pendingEntity, in schema.Object) error {
@@ -85,14 +88,15 @@ func (r *replacer) rememberExpiry(k *model.Kind, p *pendingEntity) error {
 	return e.Save(r.tx, p.expiryID)
 }
 
-// forgetExpiries deletes the expiries in the document's scope whose entities it no longer has.
+// forgetExpiries deletes the old expiries in the document's scope whose entities it no longer has.
 func (r *replacer) forgetExpiries() error {
 	if r.isMerge || r.isMigration {
 		return nil
 	}
+	oldest := float64(r.w.View.Now().Add(-minExpiryMemory).Unix())
 	return consumerdata.ForgetExpiries(r.tx, r.w.View.Workspace, func(id string, e *consumerdata.Expiry) bool {
 		k := r.kinds.ByName[e.Kind]
-		if r.expiries[id] || k == nil || r.skips(k, nil) {
+		if e.At > oldest || r.expiries[id] || k == nil || r.skips(k, nil) {
 			return false
 		}
 		if len(r.selection.Tags) == 0 && r.selection.looksUp() {
