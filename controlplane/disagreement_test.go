@@ -115,8 +115,20 @@ func TestStatementsThatDisagree(t *testing.T) {
 		}
 	}
 
-	if got := checksIn(t, b.send(200, `PATCH /routes/r?dry_run=1 {"service":{"name":"blog"}}`).Body.String()); got != "wrong_reference" {
-		t.Errorf("moving the route: got the problems %q, want wrong_reference", got)
+	b.send(400, `PATCH /routes/r {"service":{"name":"blog"}}`)
+	b.send(200, `PATCH /plugins/p {"service":null}`)
+	b.send(200, `PATCH /routes/r {"service":{"name":"blog"}}`)
+
+	for fields, status := range map[string]int{
+		`"url":"http://h:4000/socket","protocol":"ws"`: 200,
+		`"url":"https://h","protocol":"wss"`:           200,
+		`"url":"http://h","host":"H"`:                  200,
+		`"url":"http://localhost","host":"127.0.0.1"`:  200,
+		`"url":"http://h","protocol":"wss"`:            400,
+		`"url":"http://localhost","host":"127.0.0.2"`:  400,
+	} {
+		b.send(status, `PUT /services/other {`+fields+`}`)
+		b.send(status, load+`"services":[{`+fields+`}]}`)
 	}
 
 	form := func(names ...string) (request string) {
@@ -133,6 +145,21 @@ func TestStatementsThatDisagree(t *testing.T) {
 		}
 	}
 	b.send(400, form("host", "host"), "Content-Type", "multipart/form-data; boundary=b")
+}
+
+func TestDumpWithAMistakeLoadsIntoAnEmptyGateway(t *testing.T) {
+	t.Parallel()
+	b := openTestPlane(t, t.TempDir()).browser()
+	for _, entities := range []string{
+		`"plugins":[{"name":"acl","config":{"deny":["a,b"]}}]`,
+		`"services":[{"name":"a","host":"h","routes":[{"name":"r","paths":["/"]}]},{"name":"b","host":"h"}],` +
+			`"plugins":[{"name":"cors","route":"r","service":"b"}]`,
+	} {
+		b.send(201, `POST /config {"_format_version":"3.0",`+b.asCopy(entities)+"}")
+		dump := b.send(200, "GET /config/sync").Body.String()
+		b.send(201, `POST /config {"_format_version":"3.0"}`)
+		b.send(201, "POST /config "+dump)
+	}
 }
 
 func TestLintNamesRepeatedKeys(t *testing.T) {

@@ -52,7 +52,7 @@ func TestEffectOfNewRoutes(t *testing.T) {
 	plain := route("host: h", "paths: [/a]")
 
 	for _, c := range []struct{ entities, want string }{
-		{route("url: 'http://h', port: 3001", "paths: [/a]"), "r: GET http://any-host/a -> route r -> http://h:80/ (Host: h); plugins: none"},
+		{route("url: 'http://h'", "paths: [/a]"), "r: GET http://any-host/a -> route r -> http://h:80/ (Host: h); plugins: none"},
 		{route("url: 'https://h/v1'", "paths: [/a], hosts: ['*.b.test'], strip_path: false, preserve_host: true"), "-> https://h:443/v1/a (Host: x.b.test)"},
 		{
 			route("host: h", `paths: ['~/(?i)a/(?!b)(?<id>\d{2})/[^/]+$'], protocols: [https], methods: [PUT]`),
@@ -65,7 +65,7 @@ func TestEffectOfNewRoutes(t *testing.T) {
 			route("host: h", `expression: 'http.path ^= "/a" && http.method == "PUT" && http.queries.k == "hidden" && http.headers.x_k == "hidden"'`),
 			"PUT http://any-host/a?k=****** (x-k:******) -> route r",
 		},
-		{route("host: h", `expression: 'http.path == "/a" && http.path == "/b"'`), "r: found no request"},
+		{route("host: h", `expression: 'http.path == "/a" && http.path == "/b"', tags: [allow-false_condition]`), "r: found no request"},
 		{route("url: 'grpc://h:9'", "protocols: [grpc], paths: [/a.B/]"), "-> grpc://h:9/a.B/"},
 		{route("url: 'tcp://h:9'", "protocols: [tcp], destinations: [{port: 5}]"), "tcp://any-host:5 -> route r -> tcp://h:9;"},
 		{route("host: h, enabled: false", "paths: [/a]"), "no route -> 404 ! the route gets no requests: its service is disabled"},

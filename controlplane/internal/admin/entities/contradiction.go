@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -20,7 +21,7 @@ func checkShorthands(def *entity.Def, in, stored schema.Object) (err error) {
 	if in[def.Schema.SubschemaKey] == nil && stored != nil {
 		whole = stored
 	}
-	def.Schema.Overruled(in, whole, func(lost schema.LostValue) {
+	declarative.Dropped(def, in, whole, func(lost schema.LostValue) {
 		if lost.Contradicted && err == nil {
 			err = schema.Violate(lost.Path, lost.Reason)
 		}

@@ -161,6 +161,9 @@ func (d *dumper) encode(p *placement) (encodedEntity, error) {
 	if transformed || e.isOnlyValidAsStored() {
 		d.result.Stored = true
 	}
+	if d.mayHaveMistake(e) {
+		d.result.KeepExistingIDs = true // which marks the document as a dump
+	}
 	d.keepNeededIdentity(e)
 
 	name := cmp.Or(model.UniqueValue(e.in, "name"), model.UniqueValue(e.in, e.kind.Schema.EndpointKey))
@@ -197,6 +200,12 @@ func (e *dumpedEntity) isOnlyValidAsStored() bool {
 		return false
 	}
 	return password.LooksPlain(model.UniqueValue(e.in, password.Field))
+}
+
+// mayHaveMistake reports whether the entity may be refused in a document that is not a dump.
+func (d *dumper) mayHaveMistake(e *dumpedEntity) bool {
+	hasPairedScope := e.kind.Name == model.Plugins && e.stored["route"] != nil && e.stored["service"] != nil
+	return hasPairedScope || d.w.Validator.Mistakes(e.kind, e.in, e.stored, nil) != nil
 }
 
 func (d *dumper) nameOrID(k *model.Kind, id string) string {

@@ -1,6 +1,7 @@
 package conflict
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -35,7 +36,12 @@ func (e candidate) isEmpty(scope pairedScope) (bool, error) {
 }
 
 // CheckScope rejects a plugin whose route and service exclude each other, unless stored, which may be nil, has the same two.
+// It also rejects the move of a route that makes them so.
 func CheckScope(view *query.View, tx store.Tx, k *model.Kind, out, stored schema.Object) error {
+	if k.Name == model.Routes {
+		return checkMove(view, tx, out, stored)
+	}
+
 	scope := pairedScopeOf(out)
 	if k.Name != model.Plugins || scope == (pairedScope{}) || scope == pairedScopeOf(stored) {
 		return nil
@@ -45,6 +51,25 @@ func CheckScope(view *query.View, tx store.Tx, k *model.Kind, out, stored schema
 		return errEmptyScope
 	}
 	return err
+}
+
+// checkMove rejects a new service for a route if one of its plugins runs only with the present one.
+func checkMove(view *query.View, tx store.Tx, route, stored schema.Object) (refusal error) {
+	present := pairedScope{schema.GetString(stored, "id"), model.RefID(stored, "service")}
+	if next := model.RefID(route, "service"); present.service == "" || next == "" || next == present.service {
+		return nil
+	}
+
+	plugins := view.Kinds.ByName[model.Plugins]
+	byRoute := plugins.Foreign[slices.IndexFunc(plugins.Foreign, func(ref model.Reference) bool { return ref.Field == "route" })]
+	err := tx.Scan(byRoute.Index, present.route, "", model.NoLimit, func(id string) bool {
+		var plugin schema.Object
+		if plugin, refusal = plugins.Load(tx, id); refusal == nil && pairedScopeOf(plugin) == present {
+			refusal = schema.Violate("service", "the plugin "+id+" runs only on this route with its present service; first remove the plugin's service")
+		}
+		return refusal == nil
+	})
+	return cmp.Or(err, refusal)
 }
 
 // declaredScope is a declared plugin that has a pairedScope.
