@@ -64,6 +64,7 @@ func TestDeletionThatMeantAnotherEntity(t *testing.T) {
 
 	for path, want := range map[string]string{
 		"/consumers/42":                "that is a custom_id, which the path does not take. Send DELETE /consumers/" + ann,
+		"/consumers/42/key-auth/k":     "that is a custom_id, which the path does not take. In its place, write " + ann,
 		"/consumers/Ann":               `as \"ann\". Send DELETE /consumers/` + ann,
 		"/consumers/mc%C3%A9wan":       mac,
 		"/services/MyApi":              service,

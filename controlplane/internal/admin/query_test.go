@@ -131,6 +131,7 @@ func TestAmbiguousFlagsChangeNothing(t *testing.T) {
 	// Queries sent by decK, go-kong, the ingress controller and the web UI.
 	f.send(200, "POST /config?flatten_errors=1&dry_run=1", empty)
 	f.send(201, "POST /consumers/x/basic-auth?skip_hash=false", `{"username":"u","password":"p"}`)
+	f.send(400, "DELETE /services/x?host=other", "")
 	if got := f.send(200, "PATCH /services/x?apikey=k&_=1", `{}`).Header().Get("X-Sluice-Warning"); got != "ignored query parameters: _" {
 		t.Errorf("the warning is %q", got)
 	}

@@ -64,7 +64,7 @@ func nameSchema(argument string) *schema.Schema {
 
 // findParent returns the entity in the path and the scope of its memberships.
 func (s membership) findParent(c *rest.Call) (parent schema.Object, scope catalog.Scope, err error) {
-	if parent, err = c.FindEntity(s.parent, c.Params[0]); err != nil {
+	if parent, err = findInPath(c, s.parent, c.Params[0]); err != nil {
 		return nil, scope, err
 	}
 	id, _ := parent["id"].(string)
@@ -197,7 +197,7 @@ func (s membership) findPair(c *rest.Call) (child schema.Object, key catalog.Key
 	if _, scope, err = s.findParent(c); err != nil {
 		return nil, key, scope, err
 	}
-	if child, err = c.FindEntity(s.child, c.Params[1]); err != nil {
+	if child, err = findInPath(c, s.child, c.Params[1]); err != nil {
 		return nil, key, scope, err
 	}
 	key.Value, _ = child["id"].(string)

@@ -3,6 +3,7 @@ package entities
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -49,21 +50,35 @@ type nearMiss struct {
 	def   *entity.Def
 	key   string
 	scope catalog.Scope
+	// isOnTheWay means that the key is not that of the entity to delete.
+	isOnTheWay bool
 }
 
 // refuseNearMiss returns a 404 that names the entity that a key was meant to find, or nil.
 func refuseNearMiss(c *rest.Call, def *entity.Def, key string, scope catalog.Scope) error {
-	if !c.CanReadOwnPath() {
+	return nearMiss{c: c, def: def, key: key, scope: scope}.refuse()
+}
+
+func (m nearMiss) refuse() error {
+	if !m.c.CanReadOwnPath() {
 		return nil
 	}
 
-	m := nearMiss{c: c, def: def, key: key, scope: scope}
 	for _, find := range []func() string{m.byOtherField, m.inOtherCase, m.byPluginName, m.inOtherWorkspace} {
 		if meant := find(); meant != "" {
 			return rest.NearMissError(meant)
 		}
 	}
 	return nil
+}
+
+// findInPath returns an entity that the path names on the way to another. A DELETE's 404 names the one that was meant.
+func findInPath(c *rest.Call, def *entity.Def, key string) (schema.Object, error) {
+	o, err := c.Catalog().Get(c.Ctx, def, rest.ParseKey(key), catalog.Scope{})
+	if c.Request.Method == http.MethodDelete && rest.IsNotFound(err) {
+		err = cmp.Or(nearMiss{c: c, def: def, key: key, isOnTheWay: true}.refuse(), err)
+	}
+	return o, rest.MapNotFound(err, def, key)
 }
 
 // mayName reports whether an entity of the path's workspace is in the scope, and the caller may read it.
@@ -79,6 +94,13 @@ func (m nearMiss) mayRead(workspace string, o schema.Object) bool {
 }
 
 func (m nearMiss) pathOf(o schema.Object) string { return pathOf(m.c.WorkspacePrefix, m.def, o) }
+
+func (m nearMiss) advice(meant schema.Object) string {
+	if m.isOnTheWay {
+		return "In its place, write " + schema.GetString(meant, "id")
+	}
+	return "Send DELETE " + m.pathOf(meant)
+}
 
 func workspaceOf(c *rest.Call) string { return cmp.Or(c.WorkspaceName, access.DefaultWorkspace) }
 
@@ -100,7 +122,7 @@ func (m nearMiss) byOtherField() string {
 		}
 		o, err := m.c.Catalog().Find(m.c.Ctx, m.def, f.Name, m.key)
 		if err == nil && m.mayName(o) {
-			return fmt.Sprintf("that is a %s, which the path does not take. Send DELETE %s", f.Name, m.pathOf(o))
+			return fmt.Sprintf("that is a %s, which the path does not take. %s", f.Name, m.advice(o))
 		}
 	}
 	return ""
@@ -127,9 +149,9 @@ func (m nearMiss) inOtherCase() string {
 			continue
 		}
 		if audit.HasSecretKey(m.def) {
-			return fmt.Sprintf("the %s is stored in another case. Send DELETE %s", field, m.pathOf(o))
+			return fmt.Sprintf("the %s is stored in another case. %s", field, m.advice(o))
 		}
-		return fmt.Sprintf("the %s is stored in another case, as %q. Send DELETE %s", field, o[field], m.pathOf(o))
+		return fmt.Sprintf("the %s is stored in another case, as %q. %s", field, o[field], m.advice(o))
 	}
 	return ""
 }

@@ -138,7 +138,7 @@ func (k resource) parentScope(c *rest.Call) (catalog.Scope, error) {
 	if k.parent == nil {
 		return catalog.Scope{}, nil
 	}
-	parent, err := c.FindEntity(k.parent, c.Params[0])
+	parent, err := findInPath(c, k.parent, c.Params[0])
 	if err != nil {
 		return catalog.Scope{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/impact"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
 
@@ -68,7 +69,7 @@ func (c *Call) ParseFlags(e *Endpoint) error {
 		case e.Plugin && len(accepted) == 0 && meant != FlagDryRun: // the plugin reads its own parameters
 		case slices.Contains(accepted, meant):
 			return NewError(http.StatusBadRequest, fmt.Sprintf("unknown query parameter %q; did you mean %s?", name, meant))
-		case meant != "", c.isBulkWrite(e):
+		case meant != "", c.isBulkWrite(e), c.Request.Method == http.MethodDelete && c.isFieldFilter(name):
 			return NewError(http.StatusBadRequest, fmt.Sprintf("%s %s does not support the query parameter %q", c.Request.Method, e.Pattern, name))
 		default: // Kong ignores unknown parameters
 			ignored = append(ignored, name)
@@ -97,6 +98,11 @@ func (c *Call) parseHeaderFlags() error {
 func (c *Call) isBulkWrite(e *Endpoint) bool {
 	deletesCollection := c.Request.Method == http.MethodDelete && !strings.HasSuffix(e.Pattern, "}")
 	return e.Scope.Bulk || e.Pattern == PathBatch || deletesCollection
+}
+
+// isFieldFilter reports whether a parameter filters the list of some kind, so that a DELETE's author may take it for a condition.
+func (c *Call) isFieldFilter(name string) bool {
+	return slices.ContainsFunc(c.Kinds().All(), func(def *entity.Def) bool { return FieldFilters(c.Kinds(), def)[name] != nil })
 }
 
 func (c *Call) setFlag(name string, values []string) error {
