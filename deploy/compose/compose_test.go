@@ -3,6 +3,7 @@ package compose
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -93,6 +94,23 @@ func serviceEnviron(s types.ServiceConfig) []string {
 	return out
 }
 
+// withSecrets is serviceEnviron with a temporary folder in place of /run/secrets.
+func withSecrets(t *testing.T, s types.ServiceConfig) []string {
+	t.Helper()
+	dir := t.TempDir()
+	for _, secret := range s.Secrets {
+		if err := os.WriteFile(filepath.Join(dir, secret.Source), []byte("secret"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	environ := serviceEnviron(s)
+	for i := range environ {
+		environ[i] = strings.Replace(environ[i], "=/run/secrets", "="+dir, 1)
+	}
+	return environ
+}
+
 // checkSettings loads a service's environment as the binary in its image does.
 func checkSettings(t *testing.T, s types.ServiceConfig) *settings.Settings {
 	t.Helper()
@@ -100,7 +118,7 @@ func checkSettings(t *testing.T, s types.ServiceConfig) *settings.Settings {
 	if strings.HasPrefix(s.Image, "sluice/controlplane:") || strings.HasPrefix(s.Image, "sluice/kong:") {
 		plane = settings.ControlPlane
 	}
-	loaded, err := settings.Load(settings.Options{Plane: plane, Environ: serviceEnviron(s), Files: []string{}})
+	loaded, err := settings.Load(settings.Options{Plane: plane, Environ: withSecrets(t, s), Files: []string{}})
 	if err != nil {
 		t.Errorf("%s: %v", s.Name, err)
 	} else if plane == settings.DataPlane && s.StopGracePeriod != nil {
