@@ -78,9 +78,10 @@ func rehearse(ctx context.Context, o Options, inspect func(*ControlPlane) error)
 		}
 		plane.logCollisions(ctx)
 		problemsErr := plane.problems.LogConfiguration(ctx)
+		returnErr := c.checkReturn(plane.store)
 		inspectErr := inspect(plane)
 		closeErr := plane.Close()
-		return errors.Join(claimErr, problemsErr, inspectErr, closeErr)
+		return errors.Join(claimErr, problemsErr, returnErr, inspectErr, closeErr)
 	}))
 }
 

@@ -72,7 +72,12 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context, open fileOpene
 	if err := c.hashes.Save(); err != nil {
 		c.log.Warn("cannot remember password hashes; the next start computes them again", "error", err)
 	}
-	return nil
+
+	position, err := c.store.Position()
+	if err != nil {
+		return err
+	}
+	return state.NoteLoad(c.s, position.Revision)
 }
 
 func openStartupFile(ctx context.Context, file state.StartupFile) (*declarative.Input, error) {

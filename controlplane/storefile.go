@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/ops"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
+
+var errStartupFileMissing = errors.New(`declarative_config: the gateway last ran from a startup file, whose changes the store in its prefix lacks; ` +
+	`give the file again, or start once with database = postgres to return to the store, with the credentials that it had`)
 
 // selectStoreFile keeps a startup file out of the prefix's store, and returns to that store once there is a database again.
 func (c *ControlPlane) selectStoreFile(ctx context.Context) error {
@@ -18,23 +20,56 @@ func (c *ControlPlane) selectStoreFile(ctx context.Context) error {
 		return nil
 	}
 
-	original := filepath.Join(c.s.Path("prefix"), state.StoreFile)
-	if c.s.ImpliesNoDatabase() {
-		copied, err := state.CopyForStartupFile(c.s)
-		if copied {
-			c.log.Warn(c.s.Source("database")+" implies database = off, so the store stays as it is; to use the store, set database = postgres",
-				"path", original)
-		}
+	dropped, err := state.DropOutdatedCopy(c.s)
+	if err != nil {
 		return err
 	}
-	if c.s.String("database") == "off" || state.StorePath(c.s) == original {
-		return nil
+	if dropped {
+		c.log.Warn("another release has used the store, so its copy for the startup file is deleted")
 	}
 
-	if _, err := os.Lstat(original); errors.Is(err, fs.ErrNotExist) {
-		return state.PromoteDeclaredStore(c.s)
+	switch {
+	case c.s.ImpliesNoDatabase():
+		copied, err := state.CopyForStartupFile(ctx, c.s)
+		if copied {
+			c.log.Warn(c.s.Source("database") + " implies database = off, so the store stays as it is; to use the store, set database = postgres")
+		}
+		return err
+	case c.s.String("database") == "off":
+		return nil
+	case state.HasOriginal(c.s):
+		return c.returnToOriginal(ctx)
 	}
-	// A restore makes the nodes accept the older configuration. Nodes that have joined or were revoked since stay so.
+	return state.PromoteDeclaredStore(c.s)
+}
+
+// returnToOriginal restores the original, so that nodes accept its older configuration. Nodes and admins stay as they are now.
+func (c *ControlPlane) returnToOriginal(ctx context.Context) error {
+	declared, err := state.Open(ctx, c.s, nil)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(c.checkReturn(declared), declared.Close()); err != nil {
+		return err
+	}
+
+	original := filepath.Join(c.s.Path("prefix"), state.StoreFile)
 	c.log.Warn("returning to the store as it was before the startup file was loaded", "path", original)
-	return ops.Restore(ctx, c.s, original, ops.RestoreOptions{KeepIdentity: true}, io.Discard)
+	return ops.Restore(ctx, c.s, original, ops.RestoreOptions{KeepIdentity: true, KeepAdmins: true}, io.Discard)
+}
+
+// checkReturn keeps a forgotten declarative_config from undoing the file's changes, such as a revocation.
+func (c *ControlPlane) checkReturn(declared store.Store) error {
+	if c.s.IsSet("database") || c.s.ImpliesNoDatabase() || !state.HasOriginal(c.s) {
+		return nil
+	}
+	position, err := declared.Position()
+	if err != nil {
+		return err
+	}
+	changed, err := state.ChangedSinceFirstLoad(c.s, position.Revision)
+	if changed {
+		return errStartupFileMissing
+	}
+	return err
 }

@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -99,6 +100,81 @@ func TestStartupFileRefusesWritesAndLeavesTheStore(t *testing.T) {
 		node.await("/kept", 200)
 		g.admin.must("POST", "/consumers", form("username", "later"), 201, waitForAll)
 	})
+}
+
+// startedOnACopy returns a running gateway whose store has the consumer "written" and the admin token "old". Its startup
+// file, the last of its variables, is at the returned path.
+func startedOnACopy(t *testing.T) (g *gateway, file string) {
+	t.Helper()
+	g = newGateway(t).startAndWait()
+	g.admin.must("POST", "/consumers", form("username", "written"), 201)
+	g.expect("admin-token create old role=admin", 0)
+	g.stop()
+
+	file = saveText(t, filepath.Join(t.TempDir(), "kong.yaml"), startupDocument)
+	g.env = append(g.env, "KONG_DECLARATIVE_CONFIG="+file)
+	return g.startAndWait(), file
+}
+
+func TestReturnFromAStartupFileKeepsRevocations(t *testing.T) {
+	t.Parallel()
+	g, file := startedOnACopy(t)
+	g.expect("admin-token revoke old", 0)
+	token := headers{"Kong-Admin-Token", strings.Fields(g.expect("admin-token create new role=admin", 0))[0]}
+	saveText(t, file, `{_format_version: "3.0"}`)
+	g.expect("reload", 0)
+	g.stop()
+
+	g.env = g.env[:len(g.env)-1]
+	g.expect("check", 1, "give the file again")
+	g.expect("start", 1, "give the file again")
+
+	g.env = append(g.env, "KONG_DATABASE=postgres", "KONG_ENFORCE_RBAC=on")
+	g.startAndWait()
+	g.admin.get("/consumers/written", token)
+	g.admin.get("/admin-tokens/new", token)
+	g.admin.must("GET", "/admin-tokens/old", nil, 404, token)
+}
+
+func TestStartWithoutAnUnchangedFileReturnsToTheStore(t *testing.T) {
+	t.Parallel()
+	g, _ := startedOnACopy(t)
+	g.stop()
+	g.env = g.env[:len(g.env)-1]
+	g.startAndWait().admin.get("/consumers/written")
+}
+
+// The last release opens the original, as a prefix without the copy does.
+func TestCopyEndsWhenTheOriginalIsUsed(t *testing.T) {
+	t.Parallel()
+	g, _ := startedOnACopy(t)
+	g.stop()
+
+	other := newGateway(t)
+	g.script("mkdir " + other.prefix + "; mv " + g.prefix + "/sluice.db " + other.prefix)
+	other.expect("admin-token revoke old", 0)
+	g.script("mv " + other.prefix + "/sluice.db " + g.prefix)
+
+	g.startAndWait().admin.must("GET", "/admin-tokens/old", nil, 404)
+}
+
+func TestEncryptionKeyAppliesToTheOriginalToo(t *testing.T) {
+	t.Parallel()
+	g, _ := startedOnACopy(t)
+	g.expect("admin-token revoke old", 0)
+	first, second := strings.Repeat("1", 32), strings.Repeat("2", 32)
+	withFile := slices.Clip(g.env)
+	for _, keys := range [][]string{
+		{"SLUICE_STORE_ENCRYPTION_KEY=" + first},
+		{"SLUICE_STORE_ENCRYPTION_KEY=" + second, "SLUICE_STORE_ENCRYPTION_KEY_PREVIOUS=" + first},
+		{"SLUICE_STORE_ENCRYPTION_KEY=" + second, "KONG_DATABASE=postgres"},
+	} {
+		g.stop()
+		g.env = append(withFile, keys...)
+		g.startAndWait().admin.must("GET", "/admin-tokens/old", nil, 404)
+		g.script("if grep -q written " + g.prefix + "/sluice.db*; then exit 1; fi")
+	}
+	g.admin.get("/consumers/written")
 }
 
 func TestStartupFileSeedsAPrefixWithoutAStore(t *testing.T) {

@@ -1,14 +1,34 @@
 package state
 
 import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/settings"
 )
+
+// A startup file that implies database = off is loaded into the declared store. If the prefix has a store, that is the
+// original, and the declared store begins as its copy. The functions that change either need the lock on the prefix.
+
+// originFile holds an origin.
+const originFile = settings.DeclaredStoreFile + ".origin"
+
+// origin relates a declared store to its original.
+type origin struct {
+	// Digest is the SHA-256 of the original. It is empty while that may be changing its key.
+	Digest string `json:"digest"`
+	// FirstLoad is the declared store's revision after its first startup file, or 0.
+	FirstLoad uint64 `json:"first_load"`
+}
 
 // StorePath returns the file that holds the store. While there is a declared store, that is the one in use, so that a
 // command finds it by the prefix alone.
@@ -20,28 +40,81 @@ func StorePath(s *settings.Settings) string {
 	return original
 }
 
-// CopyForStartupFile makes a copy of the store, if there is one, the declared store. The startup file is then loaded into
-// the copy, which keeps the cluster's keys, nodes and admins. The caller must hold the lock on the prefix.
-func CopyForStartupFile(s *settings.Settings) (copied bool, err error) {
+// HasOriginal reports whether the store in use is a copy.
+func HasOriginal(s *settings.Settings) bool {
 	original, declared := storeFiles(s)
-	if StorePath(s) == declared {
+	return !Shared(s) && exists(original) && exists(declared)
+}
+
+// DropOutdatedCopy deletes the declared store if a release that does not know it has used the original since.
+func DropOutdatedCopy(s *settings.Settings) (dropped bool, err error) {
+	if !HasOriginal(s) {
+		return false, nil
+	}
+	o, err := readOrigin(s)
+	if err != nil || o.Digest == "" {
+		return false, err
+	}
+
+	original, declared := storeFiles(s)
+	digest, err := digestOf(original)
+	if err != nil || digest == o.Digest {
+		return false, err
+	}
+	return true, atomicfile.Remove(declared)
+}
+
+// CopyForStartupFile copies the original, if there is one and it has no copy. The copy keeps the cluster's keys, nodes and
+// admins. Each call opens the original, which so gets a new store_encryption_key too.
+func CopyForStartupFile(ctx context.Context, s *settings.Settings) (copied bool, err error) {
+	original, declared := storeFiles(s)
+	if !exists(original) {
 		return false, nil
 	}
 
-	from, err := os.Open(original)
-	if err != nil {
-		return false, fmt.Errorf("copy the store: %w", err)
+	var o origin
+	if exists(declared) {
+		if o, err = readOrigin(s); err != nil {
+			return false, err
+		}
 	}
-	defer func() { _ = from.Close() }()
+	o.Digest = ""
+	if err := o.write(s); err != nil {
+		return false, err
+	}
+	if err := openAndClose(ctx, s, original); err != nil {
+		return false, err
+	}
 
-	err = atomicfile.WriteFunc(declared, 0o600, func(to io.Writer) error {
-		_, err := io.Copy(to, from)
-		return err
-	})
-	if err != nil {
-		return false, fmt.Errorf("copy the store: %w", err)
+	copied = !exists(declared)
+	if copied {
+		if err := copyFile(original, declared); err != nil {
+			return false, fmt.Errorf("copy the store: %w", err)
+		}
 	}
-	return true, nil
+	if o.Digest, err = digestOf(original); err != nil {
+		return false, err
+	}
+	return copied, o.write(s)
+}
+
+// NoteLoad is given the store's revision after each load of a startup file.
+func NoteLoad(s *settings.Settings, revision uint64) error {
+	if !HasOriginal(s) {
+		return nil
+	}
+	o, err := readOrigin(s)
+	if err != nil || o.FirstLoad != 0 {
+		return err
+	}
+	o.FirstLoad = revision
+	return o.write(s)
+}
+
+// ChangedSinceFirstLoad reports whether the declared store, at a revision, has later changes that the original lacks.
+func ChangedSinceFirstLoad(s *settings.Settings, revision uint64) (bool, error) {
+	o, err := readOrigin(s)
+	return o.FirstLoad != 0 && revision > o.FirstLoad, err
 }
 
 // PromoteDeclaredStore replaces the store with the declared store, if that is in use.
@@ -50,12 +123,67 @@ func PromoteDeclaredStore(s *settings.Settings) error {
 	if Shared(s) || !exists(declared) {
 		return nil
 	}
-	return atomicfile.Rename(declared, original)
+	if err := atomicfile.Rename(declared, original); err != nil {
+		return err
+	}
+	return os.RemoveAll(originPath(s))
 }
 
 func storeFiles(s *settings.Settings) (original, declared string) {
 	prefix := s.Path("prefix")
 	return filepath.Join(prefix, StoreFile), filepath.Join(prefix, settings.DeclaredStoreFile)
+}
+
+func originPath(s *settings.Settings) string { return filepath.Join(s.Path("prefix"), originFile) }
+
+// readOrigin returns the zero value if there is no file.
+func readOrigin(s *settings.Settings) (o origin, err error) {
+	content, err := os.ReadFile(originPath(s))
+	if errors.Is(err, fs.ErrNotExist) {
+		return o, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(content, &o)
+	}
+	if err != nil {
+		return o, fmt.Errorf("read %s: %w", originPath(s), err)
+	}
+	return o, nil
+}
+
+func (o origin) write(s *settings.Settings) error {
+	return atomicfile.WriteFunc(originPath(s), 0o600, func(w io.Writer) error { return json.NewEncoder(w).Encode(o) })
+}
+
+func openAndClose(ctx context.Context, s *settings.Settings, path string) error {
+	backend, err := BackupBackend(s, path)
+	if err != nil {
+		return err
+	}
+	opened, err := backend.Open(ctx)
+	if err != nil {
+		return err
+	}
+	return opened.Close()
+}
+
+func copyFile(from, to string) error {
+	return atomicfile.WriteFunc(to, 0o600, func(w io.Writer) error { return readInto(w, from) })
+}
+
+func digestOf(path string) (string, error) {
+	hash := sha256.New()
+	err := readInto(hash, path)
+	return hex.EncodeToString(hash.Sum(nil)), err
+}
+
+func readInto(w io.Writer, path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(w, f)
+	return errors.Join(err, f.Close())
 }
 
 func exists(path string) bool {

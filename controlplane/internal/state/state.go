@@ -183,7 +183,9 @@ func RestoreOwner(prefix string) error {
 	if !ok || owner.Uid == 0 {
 		return nil
 	}
-	names := []string{StoreFile, settings.DeclaredStoreFile, ledgerFile, releasedWindowsFile, identity.CAFile, identity.CAKeyFile, LockName + ".lock"}
+	names := []string{
+		StoreFile, settings.DeclaredStoreFile, originFile, ledgerFile, releasedWindowsFile, identity.CAFile, identity.CAKeyFile, LockName + ".lock",
+	}
 	for _, name := range names {
 		if err := os.Lchown(filepath.Join(prefix, name), int(owner.Uid), int(owner.Gid)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err

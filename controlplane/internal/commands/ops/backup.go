@@ -108,6 +108,8 @@ func (c readCloser) Close() error { return c.close() }
 type RestoreOptions struct {
 	// KeepIdentity keeps the replaced store's identity.Snapshot, and discards the backup's.
 	KeepIdentity bool
+	// KeepAdmins does the same with its access.Snapshot. It needs KeepIdentity.
+	KeepAdmins bool
 }
 
 // Restore replaces the store with a backup file, or with standard input for "-". It increments the
@@ -152,6 +154,11 @@ func Restore(ctx context.Context, s *settings.Settings, file string, o RestoreOp
 		}
 		if err != nil || !o.KeepIdentity {
 			return err
+		}
+		if o.KeepAdmins {
+			if err := own.admins.Write(tx); err != nil {
+				return err
+			}
 		}
 		return own.Write(tx)
 	})
