@@ -162,7 +162,7 @@ func TestEncryptionKeyAppliesToTheOriginalToo(t *testing.T) {
 	t.Parallel()
 	g, _ := startedOnACopy(t)
 	g.expect("admin-token revoke old", 0)
-	first, second := strings.Repeat("1", 32), strings.Repeat("2", 32)
+	first, second := strings.Repeat("1", 64), strings.Repeat("2", 64)
 	withFile := slices.Clip(g.env)
 	for _, keys := range [][]string{
 		{"SLUICE_STORE_ENCRYPTION_KEY=" + first},
