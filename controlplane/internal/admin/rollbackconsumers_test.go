@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -155,9 +156,7 @@ func TestLawRollbackUndoesNoSignUpOrRevocation(t *testing.T) {
 				continue
 			}
 			s.writeAll(requests...)
-			for k, status := range changed {
-				want[k] = status
-			}
+			maps.Copy(want, changed)
 		}
 
 		s.writeAll(mixed("DELETE /consumers/c0"))

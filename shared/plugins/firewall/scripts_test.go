@@ -49,7 +49,7 @@ func TestLettersAreNoSyntax(t *testing.T) {
 
 	// All but the first are model-written.
 	texts := []string{"ตัวมันเอง", "Скорость 60 км/ч по городу", "<b>Привет</b>, это он", "你好，请问几点开门？", "ok 😧 😣"}
-	for _, name := range strings.Fields("Arabic Armenian Bengali Cyrillic Devanagari Ethiopic Georgian Gurmukhi Han Hangul Hebrew Khmer Tamil Thai") {
+	for name := range strings.FieldsSeq("Arabic Armenian Bengali Cyrillic Devanagari Ethiopic Georgian Gurmukhi Han Hangul Hebrew Khmer Tamil Thai") {
 		for range 20 {
 			texts = append(texts, s.words(unicode.Scripts[name]))
 		}

@@ -114,7 +114,8 @@ var routeIncidents = []day{
 	{
 		name: "a route fails, and its backend before that is posted",
 		clients: []client{
-			{to: onset + 25*second, every: busy.every, gets: ok}, {from: onset + 25*second, every: busy.every, gets: dead},
+			{to: onset + 25*second, every: busy.every, gets: ok},
+			{from: onset + 25*second, every: busy.every, gets: dead},
 			{route: "checkout", from: onset, to: onset + 25*second, every: second, gets: broken},
 			{route: "checkout", from: onset + 25*second, every: second, gets: dead},
 		},
@@ -311,7 +312,9 @@ var writeIncidents = []day{
 	{
 		name: "a route's move is undone",
 		clients: []client{
-			usual, {movedTo: "b", from: onset, to: later, every: usual.every, gets: unknownPath}, between(later, 0, ok),
+			usual,
+			{movedTo: "b", from: onset, to: later, every: usual.every, gets: unknownPath},
+			between(later, 0, ok),
 			{service: "b", every: 600 * ms, gets: ok},
 		},
 		acts: acts{onset: moveRoute, later: write("routes", "a", `{"service":{"id":"a"}}`)},
@@ -407,9 +410,13 @@ var innocentWrites = []day{
 		acts:    acts{onset: write("routes", "a", "")},
 	},
 	{
-		name:    "a route is deleted soon after its users have left it to a scanner",
-		clients: []client{between(0, onset-30*second, ok), {to: onset, every: 3 * second, gets: unknownPath}, {from: onset, every: 3 * second, gets: lostAt(18)}},
-		acts:    acts{onset: write("routes", "a", "")},
+		name: "a route is deleted soon after its users have left it to a scanner",
+		clients: []client{
+			between(0, onset-30*second, ok),
+			{to: onset, every: 3 * second, gets: unknownPath},
+			{from: onset, every: 3 * second, gets: lostAt(18)},
+		},
+		acts: acts{onset: write("routes", "a", "")},
 	},
 	{
 		name:    "a route for every path is narrowed beside a scanner",

@@ -3,6 +3,7 @@ package problems
 import (
 	"bytes"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/hint"
@@ -35,11 +36,7 @@ func hasBraceOrDollar(value any) bool {
 	case string:
 		return strings.ContainsAny(v, "{$")
 	case []any:
-		for _, element := range v {
-			if hasBraceOrDollar(element) {
-				return true
-			}
-		}
+		return slices.ContainsFunc(v, hasBraceOrDollar)
 	case schema.Object:
 		for _, member := range v {
 			if hasBraceOrDollar(member) {
