@@ -301,7 +301,7 @@ var writeIncidents = []day{
 		acts: acts{
 			0: write("plugins", "p", `{"name":"key-auth","route":{"id":"a"}}`), onset - second: write("plugins", "p", ""), onset: write("routes", "a", ""),
 		},
-		want: []post{{"`sluice rollback --only 20; sluice rollback --only 19`", onset, lostRoute.by}},
+		want: []post{{"all later changes: `sluice rollback --skip-consumers 18`", onset, lostRoute.by}},
 	},
 	{
 		name:    "a route is deleted, and created again with a wrong path",

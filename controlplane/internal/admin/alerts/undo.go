@@ -20,6 +20,8 @@ type precedingWrite struct {
 
 	// later counts the writes that have touched the same entities since.
 	later int
+	// undoesAll means that Undo is one step, which also takes back the later changes of other entities.
+	undoesAll bool
 	// advice takes the place of Undo.
 	advice string
 }
@@ -37,7 +39,8 @@ func (n *Notifier) describeWrites(writes []*problems.Write) *precedingWrite {
 		w.advice = "revert the change in Kubernetes."
 	case n.o.FromFile, slices.ContainsFunc(writes, func(w *problems.Write) bool { return !w.Reversible }):
 		w.advice = "load the previous configuration file."
-	case len(writes) > maxSingleUndos:
+	case len(writes) > maxSingleUndos, len(writes) > 1 && first.DeletesPlugin:
+		w.undoesAll = true
 		w.Undo = fmt.Sprintf("sluice rollback --skip-consumers %d", first.Revision-1)
 	default:
 		var commands []string
@@ -59,7 +62,7 @@ func (w *precedingWrite) render() string {
 	switch {
 	case w.advice != "":
 		return text + ", " + w.advice
-	case w.later >= maxSingleUndos:
+	case w.undoesAll:
 		text += " and all later changes"
 	case w.later > 0:
 		text += " and the later changes of its entities"

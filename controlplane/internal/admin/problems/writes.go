@@ -33,6 +33,8 @@ type Write struct {
 	ByKubernetes bool
 	// Reversible means that the history has what a rollback needs.
 	Reversible bool
+	// DeletesPlugin means that undoing only the later writes may leave a route open.
+	DeletesPlugin bool
 
 	at time.Time
 }
@@ -155,6 +157,7 @@ func (w *recentWrites) index(tx store.Tx, set *store.ChangeSet, found map[touch]
 			}
 		}
 		if change.Op == store.Delete && change.Kind == kindPlugins {
+			write.DeletesPlugin = true
 			plugin := schema.Peek(change.Before, "route", "service")
 			add(touchesByRemoval, cmp.Or(text(plugin, "route.id"), text(plugin, "service.id")))
 		}
