@@ -115,10 +115,10 @@ func TestExpiredKeyReturnsOnlyOnPurpose(t *testing.T) {
 
 		g.apply(withKeys("select_tags: [a]", "u", fmt.Sprintf("{key: k, ttl: 100, expires_at: %d}", time.Now().Unix()+600)))
 		g.wantTimeLeft(10 * time.Minute)
-		g.wantExpiries(0)
 
-		g.apply(mine)
 		g.sweepAfter(time.Hour)
+		g.apply(mine)
+		g.wantTimeLeft(0)
 		g.apply(withKeys("select_tags: [a]", "u")) // a mistake, or a dump
 		g.apply(mine)
 		g.wantTimeLeft(0)
@@ -130,6 +130,9 @@ func TestExpiredKeyReturnsOnlyOnPurpose(t *testing.T) {
 		g.wantExpiries(0)
 		g.apply(mine)
 		g.wantTimeLeft(100 * time.Second)
+
+		g.apply(withKeys("select_tags: [a]", "u", "{key: k}"))
+		g.wantExpiries(0)
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // A ttl in a document counts from the first time that the entity was declared. Later loads can only shorten the time left.
-// The store remembers that expiry until a document gives the entity no ttl, or lacks it after minExpiryMemory.
+// The store remembers that expiry until a document gives the entity no expiry, or lacks it after minExpiryMemory.
 
 // minExpiryMemory keeps a wrong file, or a dump without the expired entity, from erasing the memory.
 const minExpiryMemory = 366 * 24 * time.Hour
@@ -60,18 +60,18 @@ func (r *replacer) keepExpiry(k *model.Kind, p *pendingEntity, in schema.Object)
 	return nil
 }
 
-// rememberExpiry saves where the ttl of a valid entity ends, or forgets that if the entity has no ttl any more.
+// rememberExpiry saves when a valid entity that has or had a ttl ends, or forgets that if it no longer expires.
 func (r *replacer) rememberExpiry(k *model.Kind, p *pendingEntity) error {
 	isRepeated := r.expiries[p.expiryID]
-	if !p.hasTTL {
-		if p.remembered == nil || isRepeated {
-			return nil
-		}
-		r.expiries[p.expiryID] = true
-		return r.tx.DeleteLocal(consumerdata.KindExpiries, p.expiryID)
+	if !p.hasTTL && (p.remembered == nil || isRepeated) {
+		return nil
 	}
 
 	r.expiries[p.expiryID] = true
+	if !p.hasTTL && p.out[schema.ExpiresAt] == nil {
+		return r.tx.DeleteLocal(consumerdata.KindExpiries, p.expiryID)
+	}
+
 	e := consumerdata.Expiry{Kind: k.Name, Tags: r.selection.Tags}
 	switch at := p.out[schema.ExpiresAt].(type) {
 	case int64:
