@@ -116,6 +116,7 @@ func TestStatementsThatDisagree(t *testing.T) {
 	}
 
 	b.send(400, `PATCH /routes/r {"service":{"name":"blog"}}`)
+	b.send(400, `PATCH /routes/r {"service":null}`)
 	b.send(200, `PATCH /plugins/p {"service":null}`)
 	b.send(200, `PATCH /routes/r {"service":{"name":"blog"}}`)
 

@@ -53,10 +53,10 @@ func CheckScope(view *query.View, tx store.Tx, k *model.Kind, out, stored schema
 	return err
 }
 
-// checkMove rejects a new service for a route if one of its plugins runs only with the present one.
+// checkMove rejects another service for a route, or none, if one of its plugins runs only with the present one.
 func checkMove(view *query.View, tx store.Tx, route, stored schema.Object) (refusal error) {
 	present := pairedScope{schema.GetString(stored, "id"), model.RefID(stored, "service")}
-	if next := model.RefID(route, "service"); present.service == "" || next == "" || next == present.service {
+	if present.service == "" || model.RefID(route, "service") == present.service {
 		return nil
 	}
 
