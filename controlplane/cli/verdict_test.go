@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -61,6 +62,12 @@ func TestEveryCommandGivesTheSameVerdict(t *testing.T) {
 					p["enabled"] = false // the control plane would call the hosts in its config
 				}
 			}
+			info := schema.Object{"keep_existing_ids": true} // a dump may have the odd values that Generate writes
+			if given, has := document["_info"].(schema.Object); has {
+				maps.Copy(info, given)
+			}
+			document["_info"] = info
+
 			mistakes := tolerated
 			plant(t, document, mistakes)
 			valid := seed < len(layouts)
@@ -84,6 +91,17 @@ func TestEveryCommandRefusesUnreadableFiles(t *testing.T) {
 		"services: []":                               "kong.yml:1: _format_version",
 	} {
 		compareCommands(t, newSubject(t, save(t, t.TempDir(), "kong.yml", text)), false, []mistake{{want: want}})
+	}
+}
+
+// A migration takes it, because the other gateway already serves it.
+func TestEveryCommandButMigrateRefusesAVariableAsAKey(t *testing.T) {
+	testkit.Integration(t)
+	const text = "_format_version: '3.0'\nconsumers: [{username: u, keyauth_credentials: [{key: '${API_KEY}'}]}]"
+	for name, r := range newSubject(t, save(t, t.TempDir(), "kong.yml", text)).runAll() {
+		if r.accepted != strings.Contains(name, "migrate") || !strings.Contains(r.output, "looks like a variable") {
+			t.Errorf("%s: accepted = %v:\n%s", name, r.accepted, r.output)
+		}
 	}
 }
 

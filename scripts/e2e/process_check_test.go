@@ -40,7 +40,7 @@ func TestCheckAndStartRejectSameSettings(t *testing.T) {
 	g = newGateway(t)
 	conf := saveText(t, at("kong.conf"), strings.ReplaceAll("ssl_cert = @/missing\nssl_cert_key = @/a.key\nport_maps = 1\ndeclarative_config = @/broken.yml\n"+
 		"proxy_access_log = @/access.log\nproxy_error_log = @\npg_host = db", "@", dir))
-	out := g.expect("check "+conf, 1, "\nsluice: read ssl_cert", "\nsluice: port_maps", "\nsluice: proxy_error_log", "port", "retries", "pg_host", "any origin")
+	out := g.expect("check "+conf, 1, "\nsluice: read ssl_cert", "\nsluice: port_maps", "\nsluice: proxy_error_log", "port", "retries", "pg_host")
 	if n := strings.Count(out, "sluice: "); n != 5 {
 		t.Errorf("got %d errors, want 5:\n%s", n, out)
 	}

@@ -54,7 +54,8 @@ func TestListedAuthenticationIsTheProxys(t *testing.T) {
 			route := fmt.Sprint("r", i)
 			routes = append(routes, schema.Object{"name": route, "paths": []string{"/" + route}, "service": services[i%2]["name"]})
 			plugins = append(plugins, generateLogins(random, schema.Object{"route": route})...)
-			plugins = append(plugins, generateLogins(random, schema.Object{"route": route, "service": services[random.IntN(2)]["name"]})...)
+			pair := schema.Object{"route": route, "service": services[random.IntN(2)]["name"], "tags": []string{"allow-wrong_reference"}}
+			plugins = append(plugins, generateLogins(random, pair)...)
 		}
 
 		consumers := []schema.Object{{"username": "guest"}}
