@@ -3,8 +3,6 @@ package controlplane
 import (
 	"context"
 	"errors"
-	"io"
-	"path/filepath"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/ops"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
@@ -28,34 +26,28 @@ func (c *ControlPlane) selectStoreFile(ctx context.Context) error {
 		c.log.Warn("another release has used the store, so its copy for the startup file is deleted")
 	}
 
+	hasOriginal := state.HasOriginal(c.s)
+	isOff := c.s.String("database") == "off"
 	switch {
-	case c.s.ImpliesNoDatabase():
+	case c.s.ImpliesNoDatabase(), isOff && hasOriginal:
 		copied, err := state.CopyForStartupFile(ctx, c.s)
 		if copied {
 			c.log.Warn(c.s.Source("database") + " implies database = off, so the store stays as it is; to use the store, set database = postgres")
 		}
 		return err
-	case c.s.String("database") == "off":
+	case isOff:
 		return nil
-	case state.HasOriginal(c.s):
-		return c.returnToOriginal(ctx)
+	case hasOriginal:
+		declared, err := state.Open(ctx, c.s, nil)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(c.checkReturn(declared), declared.Close()); err != nil {
+			return err
+		}
+		c.log.Warn("returning to the store's configuration from before the startup file was loaded")
 	}
-	return state.PromoteDeclaredStore(c.s)
-}
-
-// returnToOriginal restores the original, so that nodes accept its older configuration. Nodes and admins stay as they are now.
-func (c *ControlPlane) returnToOriginal(ctx context.Context) error {
-	declared, err := state.Open(ctx, c.s, nil)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(c.checkReturn(declared), declared.Close()); err != nil {
-		return err
-	}
-
-	original := filepath.Join(c.s.Path("prefix"), state.StoreFile)
-	c.log.Warn("returning to the store as it was before the startup file was loaded", "path", original)
-	return ops.Restore(ctx, c.s, original, ops.RestoreOptions{KeepIdentity: true, KeepAdmins: true}, io.Discard)
+	return ops.LeaveDeclaredStore(ctx, c.s)
 }
 
 // checkReturn keeps a forgotten declarative_config from undoing the file's changes, such as a revocation.

@@ -155,7 +155,23 @@ func TestCopyEndsWhenTheOriginalIsUsed(t *testing.T) {
 	other.expect("admin-token revoke old", 0)
 	g.script("mv " + other.prefix + "/sluice.db " + g.prefix)
 
+	g.expect("admin-token create new role=admin", 0)
 	g.startAndWait().admin.must("GET", "/admin-tokens/old", nil, 404)
+	g.admin.get("/admin-tokens/new")
+}
+
+func TestDowngradeHandsOverTheAdminsOfTheCopy(t *testing.T) {
+	t.Parallel()
+	g, _ := startedOnACopy(t)
+	g.expect("admin-token revoke old", 0)
+	g.expect("downgrade --dry-run", 0, "stop the gateway")
+	g.expect("downgrade", 1, "stop the gateway")
+	g.stop()
+	g.expect("downgrade", 0, "can open the store")
+
+	other := newGateway(t)
+	g.script("mkdir " + other.prefix + "; mv " + g.prefix + "/sluice.db " + other.prefix)
+	other.expect("admin-token revoke old", 1)
 }
 
 func TestEncryptionKeyAppliesToTheOriginalToo(t *testing.T) {
@@ -166,7 +182,7 @@ func TestEncryptionKeyAppliesToTheOriginalToo(t *testing.T) {
 	withFile := slices.Clip(g.env)
 	for _, keys := range [][]string{
 		{"SLUICE_STORE_ENCRYPTION_KEY=" + first},
-		{"SLUICE_STORE_ENCRYPTION_KEY=" + second, "SLUICE_STORE_ENCRYPTION_KEY_PREVIOUS=" + first},
+		{"SLUICE_STORE_ENCRYPTION_KEY=" + second, "SLUICE_STORE_ENCRYPTION_KEY_PREVIOUS=" + first, "KONG_DATABASE=off"},
 		{"SLUICE_STORE_ENCRYPTION_KEY=" + second, "KONG_DATABASE=postgres"},
 	} {
 		g.stop()

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -34,32 +35,40 @@ type origin struct {
 // command finds it by the prefix alone.
 func StorePath(s *settings.Settings) string {
 	original, declared := storeFiles(s)
-	if exists(declared) || (s.ImpliesNoDatabase() && !exists(original)) {
+	if UsesDeclaredStore(s) || (s.ImpliesNoDatabase() && !exists(original)) {
 		return declared
 	}
 	return original
 }
 
-// HasOriginal reports whether the store in use is a copy.
-func HasOriginal(s *settings.Settings) bool {
-	original, declared := storeFiles(s)
-	return !Shared(s) && exists(original) && exists(declared)
+// UsesDeclaredStore reports whether there is a declared store that is not outdated.
+func UsesDeclaredStore(s *settings.Settings) bool {
+	_, declared := storeFiles(s)
+	return !Shared(s) && exists(declared) && !isOutdated(s)
 }
 
-// DropOutdatedCopy deletes the declared store if a release that does not know it has used the original since.
-func DropOutdatedCopy(s *settings.Settings) (dropped bool, err error) {
-	if !HasOriginal(s) {
-		return false, nil
-	}
-	o, err := readOrigin(s)
-	if err != nil || o.Digest == "" {
-		return false, err
-	}
+// HasOriginal reports whether the store in use is a copy.
+func HasOriginal(s *settings.Settings) bool {
+	original, _ := storeFiles(s)
+	return exists(original) && UsesDeclaredStore(s)
+}
 
-	original, declared := storeFiles(s)
+// isOutdated reports whether a release that knows no declared store has used the original since it was copied.
+func isOutdated(s *settings.Settings) bool {
+	o, err := readOrigin(s) // a start reports what it cannot read
+	if err != nil || o.Digest == "" {
+		return false
+	}
+	original, _ := storeFiles(s)
 	digest, err := digestOf(original)
-	if err != nil || digest == o.Digest {
-		return false, err
+	return err == nil && digest != o.Digest
+}
+
+// DropOutdatedCopy deletes the declared store if it is outdated.
+func DropOutdatedCopy(s *settings.Settings) (dropped bool, err error) {
+	_, declared := storeFiles(s)
+	if !exists(declared) || !isOutdated(s) {
+		return false, nil
 	}
 	return true, atomicfile.Remove(declared)
 }
@@ -82,29 +91,25 @@ func CopyForStartupFile(ctx context.Context, s *settings.Settings) (copied bool,
 	if err := o.write(s); err != nil {
 		return false, err
 	}
-	if err := openAndClose(ctx, s, original); err != nil {
+	openErr := openAndClose(ctx, s, original)
+	o.Digest, err = digestOf(original)
+	if err == nil {
+		err = o.write(s)
+	}
+	if err = cmp.Or(openErr, err); err != nil || exists(declared) {
 		return false, err
 	}
 
-	copied = !exists(declared)
-	if copied {
-		if err := copyFile(original, declared); err != nil {
-			return false, fmt.Errorf("copy the store: %w", err)
-		}
+	if err := copyFile(original, declared); err != nil {
+		return false, fmt.Errorf("copy the store: %w", err)
 	}
-	if o.Digest, err = digestOf(original); err != nil {
-		return false, err
-	}
-	return copied, o.write(s)
+	return true, nil
 }
 
 // NoteLoad is given the store's revision after each load of a startup file.
 func NoteLoad(s *settings.Settings, revision uint64) error {
-	if !HasOriginal(s) {
-		return nil
-	}
 	o, err := readOrigin(s)
-	if err != nil || o.FirstLoad != 0 {
+	if err != nil || o.FirstLoad != 0 || !HasOriginal(s) {
 		return err
 	}
 	o.FirstLoad = revision
@@ -120,7 +125,7 @@ func ChangedSinceFirstLoad(s *settings.Settings, revision uint64) (bool, error) 
 // PromoteDeclaredStore replaces the store with the declared store, if that is in use.
 func PromoteDeclaredStore(s *settings.Settings) error {
 	original, declared := storeFiles(s)
-	if Shared(s) || !exists(declared) {
+	if !UsesDeclaredStore(s) {
 		return nil
 	}
 	if err := atomicfile.Rename(declared, original); err != nil {

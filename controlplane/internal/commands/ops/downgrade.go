@@ -20,6 +20,8 @@ import (
 	"github.com/sluice-gateway/sluice/shared/vocabulary"
 )
 
+const stopForDowngrade = `stop the gateway and run "downgrade", which hands over its nodes and admins`
+
 // Downgrade prepares the store of a running or stopped control plane for an earlier release. If stored
 // features prevent that, it prints them and fails. With dryRun it changes nothing.
 func Downgrade(ctx context.Context, s *settings.Settings, release string, dryRun bool, out io.Writer) error {
@@ -35,6 +37,10 @@ func Downgrade(ctx context.Context, s *settings.Settings, release string, dryRun
 
 	if len(d.Blockers) > 0 {
 		return refuseDowngrade(out, release, d.Blockers)
+	}
+	if state.UsesDeclaredStore(s) { // this is a dry run
+		_, err = fmt.Fprintf(out, "Sluice %s does not read the startup file's store: %s.\n", release, stopForDowngrade)
+		return err
 	}
 	_, err = io.WriteString(out, describeDowngrade(d, release, format, dryRun))
 	return err
@@ -84,6 +90,9 @@ func downgrade(ctx context.Context, s *settings.Settings, format uint32, dryRun 
 	client, err := local.Dial(ctx, s.Path("prefix"))
 	if err == nil {
 		defer client.Close()
+		if !dryRun && state.UsesDeclaredStore(s) {
+			return d, errors.New("earlier releases do not read the startup file's store: " + stopForDowngrade)
+		}
 		return downgradeOnline(ctx, client, format, dryRun)
 	}
 	if !errors.Is(err, local.ErrNotRunning) {
@@ -91,6 +100,15 @@ func downgrade(ctx context.Context, s *settings.Settings, format uint32, dryRun 
 	}
 	if err := state.Require(ctx, s); err != nil {
 		return d, err
+	}
+
+	if !dryRun && state.UsesDeclaredStore(s) {
+		if d, err = downgrade(ctx, s, format, true); err != nil || len(d.Blockers) > 0 { // the file's features count
+			return d, err
+		}
+		if err := LeaveDeclaredStore(ctx, s); err != nil {
+			return d, err
+		}
 	}
 
 	opened, err := state.Open(ctx, s, nil)
