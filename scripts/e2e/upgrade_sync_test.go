@@ -183,7 +183,14 @@ func (p *syncPair) step() {
 
 func (p *syncPair) write(workspace string) {
 	method, path, body := p.g.write()
-	p.send(method, workspace+path, body)
+	want := p.release.try(method, workspace+path, body)
+	got := p.own.try(method, workspace+path, body)
+
+	// 0.11.0 responds with 204 to a DELETE that meant another entity. The next export shows that it deleted nothing either.
+	isNearMiss := want.status == 204 && got.status == 404 && strings.HasPrefix(got.text("message"), "nothing was deleted")
+	if !isNearMiss {
+		p.compare(want, got, body)
+	}
 }
 
 func withFingerprint(path string, preview *response) string {
