@@ -201,7 +201,7 @@ describe('changes', { skip: !bin && 'E2E_BIN is not set: the Go test TestManager
     await page.getByTestId(`revision-undo-${bad}`).press('Enter')
     await modalOf(page).getByTestId('modal-action-button').press('Enter')
     await responds('/marked', 200)
-    await page.getByText(/removed plugin request-termination/).waitFor()
+    await page.getByRole('cell', { name: /^removed plugin request-termination/ }).waitFor()
     await check()
 
     const denied = await open(context, `/routes/${route.id}`, { token: await withoutHistory('no-marks') })

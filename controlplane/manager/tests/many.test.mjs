@@ -31,8 +31,9 @@ test('100,000 entities', { skip }, async () => {
   const asked = new Map()
   page.on('framenavigated', () => asked.clear())
   page.on('response', async (r) => {
-    const poll = Date.now() - asked.get(r.url()) >= shortestPoll
-    asked.set(r.url(), Date.now())
+    const question = r.url().replace(/since=\d+/, '') // each poll of the history has another time
+    const poll = Date.now() - asked.get(question) >= shortestPoll
+    asked.set(question, Date.now())
     if (r.url().startsWith(api) && r.request().method() === 'GET' && !poll) {
       answers++
       bytes += (await r.body().catch(() => '')).length

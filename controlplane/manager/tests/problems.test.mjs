@@ -146,6 +146,18 @@ describe('problems', { skip: !proxyURL && 'needs a data plane' }, () => {
     await accessible(page, 'the problems of a service')
   })
 
+  test('the page of a repaired service says that its latest requests succeed', async () => {
+    const service = await call('PUT', 'services/mended', { url: 'http://127.0.0.1:9', retries: 0 })
+    await call('PUT', 'services/mended/routes/mended', { paths: [`/${run}/mended`], methods: ['GET'] })
+    for (let i = 0; i < 100; i++) await provoke('mended', 502)
+    await call('PATCH', 'services/mended', { url: `${adminURL}/status` })
+    await t.go(`/services/${service.id}`)
+    await eventually(async () => {
+      await provoke('mended', 200)
+      assert.match(await t.page.getByTestId('overview-tiles').innerText(), /but none of the latest/)
+    })
+  })
+
   // The data plane is shared with other tests, so these problems are made up. TestFaultsOfTheFleet finds them.
   test('the overview lists nodes that are disconnected, lag or hold entities back', async () => {
     const { page } = t

@@ -217,7 +217,7 @@ describe('publishing', { skip: !bin && 'needs the binaries' }, () => {
 
   test("messages leave a dialog's buttons free", async (context) => {
     const g = await gateway(context, { node: false })
-    for (let i = 0; i < 12; i++) await g.call('PUT', `/consumers/c${i}`, {})
+    for (let i = 0; i < 12; i++) await g.call('PUT', `/upstreams/u${i}`, {})
     const { page, open } = await g.tab()
     await open('/consumers/create')
     await page.getByTestId('consumer-form-username').fill('last')
