@@ -18,7 +18,11 @@ const offered = (page, service) => [
   ]],
   [`/services/${service}`, page.getByText('kept').first(), [page.getByTestId('header-edit-button')]],
   ['/history', page.getByTestId('history-table'), [page.locator('[data-testid^="revision-restore-"], [data-testid^="revision-undo-"]')]],
-  ['/import-export', page.getByTestId('export').or(page.getByText('Your role cannot export')), [page.getByTestId('export'), page.getByTestId('import-preview')]],
+  [
+    '/import-export',
+    page.getByTestId('export').or(page.getByText('Your role cannot export')),
+    [page.getByTestId('export'), page.getByTestId('import-preview')],
+  ],
 ]
 
 test('login', { skip: !base && 'LOCKED_URL is not set: the Go test TestManager sets it' }, async () => {
