@@ -22,7 +22,8 @@ func TestChangedListBehavesLikeASlice(t *testing.T) {
 
 		n := random.IntN(7)
 		got := list.take(n)
-		want := takeBatch(&listed, n)
+		want := listed[:min(n, len(listed))]
+		listed = listed[len(want):]
 		if !slices.Equal(got, want) || list.len != len(listed) {
 			t.Fatalf("step %d: take(%d) = %v and left %d, want %v and %d", step, n, got, list.len, want, len(listed))
 		}

@@ -27,7 +27,7 @@ type Counter struct {
 	table       *Table
 	name        string
 	nextInIndex *Counter // guarded by the node's index
-	nextChanged *Counter // guarded by the table
+	nextChanged *Counter // guarded by the sender
 	group       string
 	// Closing responded wakes the requests that wait for a lease call.
 	responded chan struct{}
@@ -74,7 +74,7 @@ type Counter struct {
 	waiters, waiting uint64
 	// queued is set while the counter waits to be included in an urgent call.
 	// inFlight is set during any call.
-	// listed is set while it is in the table's list of changed counters.
+	// listed is set while it is in the sender's list of changed counters.
 	queued, inFlight, listed bool
 	inDemand                 bool // a request has come since the counter last had to return its quota
 	inDoubt                  bool // the counts here and on the control plane may differ

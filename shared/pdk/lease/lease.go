@@ -24,14 +24,14 @@ const (
 	// MaxCounters bounds the counters of a Table made by New.
 	MaxCounters = 1 << 17
 
-	// batchSize is the maximum number of counters in one call to the control plane.
+	// batchSize is the maximum number of counters in an urgent call.
 	batchSize = 1024
-	// callTimeout bounds a call to the control plane.
+	// callTimeout is how long a control plane may leave a call unanswered.
 	callTimeout = time.Second
-	// maintenanceInterval is the time between maintenance runs. However large the table is, each run
-	// visits about scanBudget counters and reports about twice batchSize of them.
+	// maxWait is how long a request waits for a control plane that responds, but has fallen behind.
+	maxWait = 5 * time.Second
+	// maintenanceInterval is the time between two rounds of reports.
 	maintenanceInterval = 250 * time.Millisecond
-	scanBudget          = 16 * batchSize
 	// expiryInterval is the time between two searches for the counters of ended windows.
 	expiryInterval = 10 * time.Second
 	// reportInterval is how often a node without notices reports a counter again, in case the control plane
@@ -58,24 +58,18 @@ type Table struct {
 	node     *Node
 	id       string // identifies the table in the node's file
 	plugin   string // "" if the table gets no notices
-	control  pdk.Control
+	sender   *sender
 	capacity *eviction.Capacity
 	seed     maphash.Seed
 	shards   []shard
 
-	wake    chan struct{}
-	running chan struct{} // a semaphore held by Run; it guards the fields up to mu
+	running chan struct{} // a semaphore held by Run
 	runs    atomic.Int32  // the number of calls of Run, including those that block
-	// urgent sends the queue, and background the reports, so that neither waits for the other.
-	urgent, background sender
-	// reportSize is the number of counters in the next report.
-	reportSize int
-	scan       scan
+	// active is set from the start of Run until the table has stopped. Only then are its counters reported.
+	active atomic.Bool
+	scan   scan
 
 	mu sync.Mutex
-	// queue holds the counters that need a call at once, and changed those for the next maintenance runs.
-	queue   []*Counter
-	changed changedList
 	// namePrefix and groupPrefix are the arguments of SetGroup.
 	namePrefix, groupPrefix string
 }
@@ -85,24 +79,26 @@ func New(control pdk.Control) *Table { return NewSized(control, &eviction.Capaci
 
 // NewSized is like New with the given capacity.
 func NewSized(control pdk.Control, capacity *eviction.Capacity) *Table {
-	return new(Node).NewTable("", control, capacity)
+	return newNode().NewTable("", control, capacity)
 }
 
 // NewTable returns a table with the counts that the node has saved under id. The caller must call Run.
 func (n *Node) NewTable(id string, control pdk.Control, capacity *eviction.Capacity) *Table {
+	return n.newTable(id, "", newSender(n, control), capacity)
+}
+
+func (n *Node) newTable(id, plugin string, s *sender, capacity *eviction.Capacity) *Table {
 	count, _ := capacity.Shards()
 	t := &Table{
-		node:       n,
-		id:         id,
-		control:    control,
-		capacity:   capacity,
-		seed:       maphash.MakeSeed(),
-		shards:     make([]shard, count),
-		running:    make(chan struct{}, 1),
-		wake:       make(chan struct{}, 1),
-		reportSize: maxReportSize / 2,
+		node:     n,
+		id:       id,
+		plugin:   plugin,
+		sender:   s,
+		capacity: capacity,
+		seed:     maphash.MakeSeed(),
+		shards:   make([]shard, count),
+		running:  make(chan struct{}, 1),
 	}
-	t.background.reports = true
 	for _, r := range n.file.recordsOf(id) {
 		t.Counter(r.name).restore(r)
 		if r.unsent > 0 {
@@ -113,14 +109,10 @@ func (n *Node) NewTable(id string, control pdk.Control, capacity *eviction.Capac
 }
 
 // NewPluginTable is like NewTable for a plugin's table, whose counters hold allowances while the node
-// follows notices.
+// follows notices. The tables of a plugin share their calls, which go through the control of the first.
 func (n *Node) NewPluginTable(plugin, name string, control pdk.Control, capacity *eviction.Capacity) *Table {
-	t := n.NewTable(plugin+"/"+name, control, capacity)
-	t.plugin = plugin
-	select {
-	case n.hasTable <- struct{}{}:
-	default:
-	}
+	t := n.newTable(plugin+"/"+name, plugin, n.senderOf(plugin, control), capacity)
+	signal(n.hasTable)
 	return t
 }
 
@@ -147,7 +139,13 @@ func (t *Table) Counter(name string) *Counter {
 	if _, size := t.capacity.Shards(); len(s.counters) >= size {
 		t.evictLocked(s)
 	}
-	c := &Counter{table: t, name: strings.Clone(name)}
+	c := s.leaving[name]
+	if c != nil {
+		delete(s.leaving, name)
+		c.revive()
+	} else {
+		c = &Counter{table: t, name: strings.Clone(name)}
+	}
 	s.counters[c.name] = c
 	s.byEnd = append(s.byEnd, ending{counter: c})
 	return c

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
 const (
@@ -21,6 +22,9 @@ const (
 	// regroupTime is how long after an outage a lower number of nodes is ignored, because the others
 	// may still be reconnecting.
 	regroupTime = 15 * time.Second
+	// From flappingOutages in a row, each within relapseTime of the last, they count as one.
+	flappingOutages = 3
+	relapseTime     = 10 * time.Second
 )
 
 // NodeOptions configures a Node.
@@ -56,18 +60,30 @@ type Node struct {
 	index          counterIndex
 	// hasTable is signaled once a table needs notices.
 	hasTable chan struct{}
+	flow     flow
+	// stopping is set by Flush.
+	stopping atomic.Bool
+	// confirmed counts the counters of successful calls, and lastError has the result of the last call.
+	confirmed atomic.Uint64
+	lastError atomic.Pointer[error]
 
 	mu          sync.Mutex
-	serving     []*Table  // the tables that run
-	lastCall    time.Time // when the last probe or successful call was sent
-	reconnected time.Time // when the first call since the start or the last failure succeeded
-	responding  bool      // the last call succeeded
-	epochs      uint64    // the last epoch
-	ledger      uint64    // the last pdk.LeaseGrant.Ledger
-	responded   time.Time // when the last response came
-	outageBegan time.Time
-	// roundTrip is how long the last call took that was not a report.
-	roundTrip atomic.Int64
+	senders     map[string]*sender // by plugin
+	serving     []*Table           // the tables that run
+	lastCall    time.Time          // when the last probe or successful call was sent
+	reconnected time.Time          // when the first call since the start or the last failure succeeded
+	responding  bool               // the last call succeeded
+	epochs      uint64             // the last epoch
+	ledger      uint64             // the last pdk.LeaseGrant.Ledger
+	responded   time.Time          // when the last response came
+	// respondedTo is when the call of that response was sent.
+	respondedTo              time.Time
+	outageBegan, outageEnded time.Time
+	outagesInARow            int
+}
+
+func newNode() *Node {
+	return &Node{hasTable: make(chan struct{}, 1), flow: flow{window: firstWindow}, senders: map[string]*sender{}}
 }
 
 // OpenNode loads the saved state. It logs and skips what it cannot read. The caller must call Close after
@@ -81,7 +97,9 @@ func OpenNode(o NodeOptions) (*Node, error) {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	n := &Node{file: file, stop: stop, hasTable: make(chan struct{}, 1)}
+	n := newNode()
+	n.file = file
+	n.stop = stop
 	n.nodes.Store(int64(file.nodes))
 	n.work.Go(func() { file.run(ctx) })
 	return n, nil
@@ -98,10 +116,13 @@ func (n *Node) Close() error {
 func (n *Node) count() uint64 { return uint64(max(1, n.nodes.Load())) }
 
 // OutageBegan returns since when the node admits requests from its shares, or the zero time if it does not.
+// A control plane that fails again and again is in one outage.
 func (n *Node) OutageBegan() time.Time {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !n.offline.Load() || len(n.serving) == 0 { // without a table, no probe would end the outage
+	flaps := n.outagesInARow >= flappingOutages && time.Since(n.outageEnded) < relapseTime
+	lasts := n.offline.Load() || flaps
+	if !lasts || len(n.serving) == 0 { // without a table, no probe would end the outage
 		return time.Time{}
 	}
 	return n.outageBegan
@@ -111,6 +132,19 @@ func (n *Node) respondedSince(t time.Time) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.responded.After(t)
+}
+
+// awaitStandstill returns once ctx is done, or no call that was sent before the given time has had a response for callTimeout.
+func (n *Node) awaitStandstill(ctx context.Context, sent time.Time) {
+	for {
+		n.mu.Lock()
+		left := callTimeout - time.Since(n.responded)
+		wasAhead := !n.respondedTo.After(sent)
+		n.mu.Unlock()
+		if !wasAhead || left <= 0 || !retry.Sleep(ctx, left) {
+			return
+		}
+	}
 }
 
 // markOnline records the response to a call that was sent at the given time, and reports whether it began a generation.
@@ -130,9 +164,12 @@ func (n *Node) markOnline(sent time.Time, g *pdk.LeaseGrant) (newGeneration bool
 		n.reconnected = sent
 	}
 
-	n.offline.Store(false)
 	n.lastCall = sent
 	n.responded = time.Now()
+	n.respondedTo = sent
+	if wasOffline := n.offline.Swap(false); wasOffline {
+		n.outageEnded = n.responded
+	}
 	if g.Nodes > int(n.count()) || sent.Sub(n.reconnected) >= regroupTime {
 		n.setCountLocked(g.Nodes)
 	}
@@ -156,6 +193,15 @@ func (n *Node) setCountLocked(nodes int) {
 	}
 }
 
+func (n *Node) senderOf(plugin string, control pdk.Control) *sender {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.senders[plugin] == nil {
+		n.senders[plugin] = newSender(n, control)
+	}
+	return n.senders[plugin]
+}
+
 func (n *Node) addTable(t *Table) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -169,13 +215,17 @@ func (n *Node) removeTable(t *Table) {
 	n.serving = slices.DeleteFunc(n.serving, func(other *Table) bool { return other == t })
 }
 
+// tables returns the tables that run.
+func (n *Node) tables() []*Table {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clone(n.serving)
+}
+
 // counters yields the counters of the tables that run.
 func (n *Node) counters() iter.Seq[*Counter] {
-	n.mu.Lock()
-	tables := slices.Clone(n.serving)
-	n.mu.Unlock()
 	return func(yield func(*Counter) bool) {
-		for _, t := range tables {
+		for _, t := range n.tables() {
 			for c := range t.all() {
 				if !yield(c) {
 					return
@@ -183,16 +233,6 @@ func (n *Node) counters() iter.Seq[*Counter] {
 			}
 		}
 	}
-}
-
-// Unreported returns the number of counters with usage that no control plane has confirmed.
-func (n *Node) Unreported() (counters int) {
-	for c := range n.counters() {
-		if c.hasUnreported() {
-			counters++
-		}
-	}
-	return counters
 }
 
 func (n *Node) markOffline() {
@@ -205,7 +245,14 @@ func (n *Node) markOffline() {
 // startOutageLocked voids the allowances, because the control plane may reclaim them.
 func (n *Node) startOutageLocked() {
 	if !n.offline.Load() {
-		n.outageBegan = time.Now()
+		if time.Since(n.outageEnded) >= relapseTime {
+			n.outagesInARow = 0
+		}
+		n.outagesInARow++
+		if n.outagesInARow < flappingOutages {
+			n.outageBegan = time.Now()
+		}
+		n.flow.restart()
 	}
 	n.offline.Store(true)
 	if n.epoch.Load() != 0 {

@@ -16,13 +16,7 @@ func (c *Counter) waitLocked() (ok bool) {
 	c.queueLocked()
 	c.waiters++
 	c.mu.Unlock()
-	timer := time.NewTimer(2 * callTimeout) // no response comes if the config was removed, because Table.Run has stopped
-	select {
-	case <-responded:
-		ok = true
-	case <-timer.C:
-	}
-	timer.Stop()
+	ok = c.table.sender.await(responded)
 	c.mu.Lock()
 	c.waiters--
 	return ok
@@ -35,15 +29,15 @@ func (c *Counter) queueLocked() {
 	}
 	c.queued = true
 	if !c.inFlight {
-		c.table.enqueue(c)
+		c.table.sender.enqueue(c)
 	}
 }
 
-// listLocked adds the counter to the table's list of changed counters, on which maintenance calls claimReport.
+// listLocked adds the counter to the sender's list of changed counters, on which it calls claimReport.
 func (c *Counter) listLocked() {
 	if !c.listed {
 		c.listed = true
-		c.table.list(c)
+		c.table.sender.list(c)
 	}
 }
 
@@ -67,7 +61,8 @@ func (c *Counter) reportTakeLocked(now time.Time) {
 
 // keepsQuotaLocked reports whether the counter keeps the quota that it holds in advance.
 func (c *Counter) keepsQuotaLocked(now time.Time, recallable bool) bool {
-	return c.inDemand && (recallable || now.Sub(c.lastTake) < idleTimeout)
+	keepsPrefetched := now.Sub(c.lastTake) < idleTimeout && !c.table.node.stopping.Load()
+	return c.inDemand && (recallable || keepsPrefetched)
 }
 
 // nextRequest builds the counter's next lease request and marks it as in flight. epoch is the table's epoch.
@@ -178,6 +173,9 @@ func (c *Counter) applyGrant(r *pdk.LeaseRequest, g *pdk.LeaseGrant, sent time.T
 	if c.recorded > 0 && (c.epoch == 0 || !c.inDemand) {
 		c.listLocked() // this quota has to be returned
 	}
+	if generation != c.table.node.generation.Load() {
+		c.doubtLocked() // the scan of the new generation passes over calls in flight
+	}
 }
 
 // markUnsent records that the call in flight has not left the node, so that a later call or process reports its usage.
@@ -210,11 +208,14 @@ func (c *Counter) postponeCall(outage bool) {
 	c.finishCallLocked()
 }
 
-// hasUnreported reports whether the control plane lacks usage of a window that is still running.
-func (c *Counter) hasUnreported() bool {
+// unreported returns by how much the control plane's count is off, if the window is still running.
+func (c *Counter) unreported(now time.Time) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.used != c.shown && time.Now().Unix() < c.window.End
+	if now.Unix() >= c.window.End {
+		return 0
+	}
+	return max(c.used, c.shown) - min(c.used, c.shown)
 }
 
 func (c *Counter) hasWaiters() bool {
@@ -232,7 +233,7 @@ func (c *Counter) finishCallLocked() {
 		c.responded = nil
 	}
 	if c.queued {
-		c.table.enqueue(c)
+		c.table.sender.enqueue(c)
 	}
 }
 
@@ -242,7 +243,7 @@ func (c *Counter) claimReport(now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.listed = false
-	if c.removed || now.Unix() >= c.window.End {
+	if c.removed || now.Unix() >= c.window.End || !c.table.active.Load() {
 		return false
 	}
 	surplus := c.recorded > 0 && !c.keepsQuotaLocked(now, c.epoch != 0)
@@ -266,7 +267,7 @@ func (c *Counter) listIfStale(now time.Time, generation uint64, interval time.Du
 	if c.used+c.shown+c.recorded == 0 || now.Unix() >= c.window.End {
 		return false
 	}
-	mayBeLost := c.generation != generation || now.Sub(c.lastSync) >= interval
+	mayBeLost := !c.inFlight && (c.generation != generation || now.Sub(c.lastSync) >= interval)
 	// Recalls begin at half of the limit, and the node may have missed usage too.
 	mayBeRecalled := c.recorded > 0 && !c.followedLocked() && c.usageLocked() >= c.limit/4
 	if !mayBeLost && !mayBeRecalled {
@@ -276,22 +277,53 @@ func (c *Counter) listIfStale(now time.Time, generation uint64, interval time.Du
 	return true
 }
 
-// giveUpLocked ends the counter's use on this node. It queues a call that returns its quota and reports its
-// usage, if one is needed.
-func (c *Counter) giveUpLocked() {
-	c.inDemand = false
-	c.lastTake = time.Time{}
-	c.unsubscribeLocked()
-	if c.recorded > 0 || c.used != c.reported || c.used != c.shown {
-		c.queueLocked()
+// listIfLost lists the counter if its last report went to an earlier generation.
+func (c *Counter) listIfLost(generation uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.used > 0 && c.generation != generation {
+		c.doubtLocked()
 	}
 }
 
-// settle is giveUpLocked for a table that stops.
-func (c *Counter) settle() {
+// giveUpLocked ends the counter's use on this node, and reports whether it has quota to return or usage to report.
+func (c *Counter) giveUpLocked() (needsCall bool) {
+	c.inDemand = false
+	c.lastTake = time.Time{}
+	c.unsubscribeLocked()
+	return c.recorded > 0 || c.used != c.reported || c.used != c.shown
+}
+
+// settle is giveUpLocked for a table that stops. It lists the counter if it needs a call.
+func (c *Counter) settle() (needsCall bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.giveUpLocked()
+	needsCall = c.giveUpLocked()
+	if needsCall {
+		c.doubtLocked()
+	}
+	return needsCall
+}
+
+// resume lists a counter that was left out of the reports, if it has anything to report.
+func (c *Counter) resume() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.resumeLocked()
+}
+
+func (c *Counter) resumeLocked() {
+	if c.recorded > 0 || c.used != c.shown || c.inDoubt {
+		c.doubtLocked()
+	}
+}
+
+// revive undoes evict.
+func (c *Counter) revive() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.removed = false
+	c.resumeLocked()
 }
 
 // detach ends the counter's notices and allowance when its table has stopped, and saves what it could not report.
@@ -306,22 +338,34 @@ func (c *Counter) detach() {
 	if c.used > c.acknowledged {
 		c.saveOfflineUsageLocked()
 	}
-	if c.recorded > 0 || c.used != c.shown {
-		c.doubtLocked() // in case the table runs again
-	}
 }
 
 // evict reports whether the table may drop the counter, and if so queues its last report. A counter with a
-// pending call or request is kept, because its last report could follow the first report of its successor.
+// pending call or request is kept.
 func (c *Counter) evict() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.isBusyLocked() {
 		return false
 	}
-	c.giveUpLocked()
+	if needsCall := c.giveUpLocked(); needsCall {
+		c.queueLocked()
+	}
 	c.removed = true
 	return true
+}
+
+// isPending reports whether the counter is in a call, or will be.
+func (c *Counter) isPending() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.listed || c.isBusyLocked()
+}
+
+func (c *Counter) isBusy() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.isBusyLocked()
 }
 
 func (c *Counter) isBusyLocked() bool { return c.waiters > 0 || c.queued || c.inFlight }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"math"
 	"slices"
 	"time"
 
@@ -14,121 +15,168 @@ import (
 // ErrNotSent is wrapped by the error of a lease call that has certainly not reached a control plane.
 var ErrNotSent = errors.New("not connected")
 
-// distantRoundTrip is the distance from which reports are encoded without pauses. Flow control makes a full report take
-// three round trips, so from here on, reports nearly follow each other, and pauses would leave fewer counters reported.
-const distantRoundTrip = 25 * time.Millisecond
+// callKind tells whether a call can wait. If it can, its failure alone is not an outage.
+type callKind bool
 
-// Reporter is a [pdk.Control] with a cheaper call for the reports that a table sends in the background.
-type Reporter interface {
-	// Report is like Lease, but encodes the requests in the pacer's time slices, and returns the grants in the memory of spare.
-	Report(ctx context.Context, pacer *percpu.Pacer, requests []pdk.LeaseRequest, spare []pdk.LeaseGrant) ([]pdk.LeaseGrant, error)
+const isUrgent, isReport callKind = false, true
+
+// result is the outcome of a lease call.
+type result struct {
+	grants []pdk.LeaseGrant
+	err    error
+	sent   time.Time
+	took   time.Duration
+	// timedOut means that the control plane has left the call unanswered.
+	timedOut bool
 }
 
-// sender makes one lease call at a time.
-type sender struct {
-	// reports is set for the sender of background reports. Its calls can wait, so a failure alone is not an outage.
-	reports bool
-	// requests and grants are the memory of the last call.
-	requests []pdk.LeaseRequest
-	grants   []pdk.LeaseGrant
-}
+// call makes one lease call, and measures the round trip with it. The call ends after callTimeout, which starts
+// again with each response to an earlier call: a queue that moves is no outage.
+func (s *sender) call(ctx context.Context, requests []pdk.LeaseRequest) (r result) {
+	n := s.node
+	isClear := n.flow.isClear(len(requests))
+	sent := time.Now()
+	r.sent = sent
 
-// call sends requests to the control plane. The sender's grants are valid until its next call.
-func (t *Table) call(ctx context.Context, s *sender, pacer *percpu.Pacer, requests []pdk.LeaseRequest) (grants []pdk.LeaseGrant, err error) {
-	reporter, ok := t.control.(Reporter)
-	isDistant := time.Duration(t.node.roundTrip.Load()) >= distantRoundTrip
-	if !ok || !s.reports || isDistant {
-		return t.control.Lease(ctx, requests)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // canceling a call on a config change would be mistaken for an outage
+	defer cancel()
+	timeout := time.AfterFunc(callTimeout, func() {
+		n.awaitStandstill(ctx, sent)
+		cancel()
+	})
+	defer timeout.Stop()
+
+	r.grants, r.err = s.control.Lease(ctx, requests)
+	r.took = time.Since(r.sent)
+	r.timedOut = r.err != nil && ctx.Err() != nil
+	n.lastError.Store(new(r.err))
+	if r.err == nil {
+		n.flow.measure(r.took, isClear)
 	}
-	s.grants, err = reporter.Report(ctx, pacer, requests, s.grants)
-	return s.grants, err
+	return r
 }
 
-// send makes one call for the counters, and reports whether it succeeded. The steps up to the call share
-// the pacer, because with one each, their time slices would follow each other without a pause.
-func (t *Table) send(ctx context.Context, s *sender, pacer *percpu.Pacer, list []*Counter) (ok bool) {
-	if t.node.offline.Load() {
-		t.postpone(list, true)
+// send makes one call for the counters, and reports whether it succeeded.
+func (s *sender) send(ctx context.Context, list []*Counter, kind callKind) (ok bool) {
+	n := s.node
+	if n.offline.Load() {
+		s.postpone(list, true)
 		return false
 	}
 	if len(list) == 0 {
 		return true
 	}
 
-	sent := time.Now()
-	generation := t.node.generation.Load() // if another begins during the call, the counters are read again
-	epoch := t.epoch()
+	built := time.Now()
+	generation := n.generation.Load() // if another begins during the call, the counters are read again
+	epoch := list[0].table.epoch()
+	requests := s.buildRequests(list, built, epoch)
 
-	s.requests = slices.Grow(s.requests[:0], len(list))
-	requests := s.requests[:len(list)]
-	mustFlush := false
-	for i, c := range t.pacedBy(pacer, list) {
-		var reportsSaved bool
-		requests[i], reportsSaved = c.nextRequest(sent, epoch)
-		mustFlush = mustFlush || reportsSaved
+	r := s.call(ctx, requests)
+	if kind == isReport && !errors.Is(r.err, ErrNotSent) {
+		n.flow.adapt(len(list), r.took, r.err == nil)
 	}
-	if mustFlush {
-		t.node.file.flushPaced() // the next process must not report the same usage
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	grants, err := t.call(ctx, s, pacer, requests)
-	if errors.Is(err, ErrNotSent) {
-		for _, c := range t.paced(list) {
-			c.markUnsent()
-		}
-	}
-	if errors.Is(err, pdk.ErrWriteRefused) { // a refusal says nothing about other tables
-		for _, c := range t.paced(list) {
-			c.handleRefusal()
-		}
+	if r.err != nil {
+		s.handleFailure(list, kind, &r)
 		return false
 	}
 
-	if err != nil {
-		// A request that has waited for a report must not wait again for a control plane that hangs.
-		hangs := ctx.Err() != nil && !t.node.respondedSince(sent)
-		outage := !s.reports || (hangs && slices.ContainsFunc(list, (*Counter).hasWaiters))
-		if outage {
-			t.node.markOffline()
-		}
-		t.postpone(list, outage)
-		return false
-	}
-
-	if !s.reports {
-		t.node.roundTrip.Store(int64(time.Since(sent)))
-	}
-	newGeneration := t.node.markOnline(sent, &grants[0])
-	if newGeneration {
+	if newGeneration := n.markOnline(r.sent, &r.grants[0]); newGeneration {
 		generation++ // the new ledger has this report
 	}
-	for i, c := range t.paced(list) {
-		c.applyGrant(&requests[i], &grants[i], sent, epoch, generation)
+	for i, c := range n.paced(list) {
+		c.applyGrant(&requests[i], &r.grants[i], built, epoch, generation)
 	}
+	n.confirmed.Add(uint64(len(list)))
 	return true
 }
 
-func (t *Table) postpone(list []*Counter, outage bool) {
-	for _, c := range t.paced(list) {
+func (s *sender) buildRequests(list []*Counter, now time.Time, epoch uint64) []pdk.LeaseRequest {
+	requests := make([]pdk.LeaseRequest, len(list))
+	mustFlush := false
+	for i, c := range s.node.paced(list) {
+		var reportsSaved bool
+		requests[i], reportsSaved = c.nextRequest(now, epoch)
+		mustFlush = mustFlush || reportsSaved
+	}
+
+	// The next process must not report the same usage.
+	switch {
+	case mustFlush && s.node.stopping.Load():
+		s.node.file.flush()
+	case mustFlush:
+		s.node.file.flushPaced()
+	}
+	return requests
+}
+
+func (s *sender) handleFailure(list []*Counter, kind callKind, r *result) {
+	if errors.Is(r.err, ErrNotSent) {
+		for _, c := range s.node.paced(list) {
+			c.markUnsent()
+		}
+	}
+	if errors.Is(r.err, pdk.ErrWriteRefused) { // a refusal says nothing about other plugins
+		for _, c := range s.node.paced(list) {
+			c.handleRefusal()
+		}
+		return
+	}
+
+	// A request that has waited for a report must not wait again for a control plane that hangs.
+	hangs := r.timedOut && !s.node.respondedSince(r.sent)
+	outage := kind == isUrgent || (hangs && slices.ContainsFunc(list, (*Counter).hasWaiters))
+	if outage {
+		s.node.markOffline()
+	}
+	s.postpone(list, outage)
+}
+
+func (s *sender) postpone(list []*Counter, outage bool) {
+	for _, c := range s.node.paced(list) {
 		c.postponeCall(outage)
 	}
 }
 
-// paced yields a batch with pauses for requests, unless the table is stopping and has a deadline to meet.
-func (t *Table) paced(batch []*Counter) iter.Seq2[int, *Counter] {
-	return t.pacedBy(new(percpu.Pacer), batch)
+// sendProbes reads a counter that nobody uses, to learn the number of nodes and whether the control plane
+// responds, until ctx is done. One sender at a time does so for the whole node.
+func (s *sender) sendProbes(ctx context.Context) {
+	ticker := time.NewTicker(maintenanceInterval)
+	defer ticker.Stop()
+	for {
+		if now := time.Now(); s.node.claimProbe(now) {
+			s.probe(ctx, now.Unix())
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+	}
 }
 
-// pacedBy is like paced, but continues the pacer's time slice.
-func (t *Table) pacedBy(pacer *percpu.Pacer, batch []*Counter) iter.Seq2[int, *Counter] {
-	if t.runs.Load() == 0 {
-		return slices.All(batch)
+func (s *sender) probe(ctx context.Context, now int64) {
+	probe := pdk.LeaseRequest{Start: now, End: now + 1, Limit: math.MaxUint32}
+	if s.node.offline.Load() {
+		probe.Used = 1 // a database that can only be read does not end the outage
 	}
+
+	r := s.call(ctx, []pdk.LeaseRequest{probe})
+	if r.err != nil {
+		s.node.handleProbeFailure(r.timedOut)
+		return
+	}
+	s.node.markOnline(r.sent, &r.grants[0])
+}
+
+// paced yields a list with pauses for requests, unless the node is stopping and serves none.
+func (n *Node) paced(list []*Counter) iter.Seq2[int, *Counter] {
 	return func(yield func(int, *Counter) bool) {
-		for i, c := range batch {
-			pacer.Pause()
+		var pacer percpu.Pacer
+		for i, c := range list {
+			if !n.stopping.Load() {
+				pacer.Pause()
+			}
 			if !yield(i, c) {
 				return
 			}

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +17,9 @@ type shard struct {
 	counters map[string]*Counter
 	// byEnd has the same counters. It lets expiry pass over those of running windows without touching them.
 	byEnd []ending
+	// leaving has the evicted counters whose last report is pending. A request brings such a counter back, because
+	// the first call of a new one could overtake that report.
+	leaving map[string]*Counter
 }
 
 // ending is a counter whose window does not end before the Unix time end.
@@ -32,6 +36,7 @@ func (s *shard) expire(now time.Time) {
 }
 
 func (s *shard) expireLocked(now int64) {
+	maps.DeleteFunc(s.leaving, func(_ string, c *Counter) bool { return !c.isBusy() })
 	for i := len(s.byEnd) - 1; i >= 0; i-- {
 		e := &s.byEnd[i]
 		if now <= e.end {
@@ -67,9 +72,13 @@ func (s *shard) appendCountersLocked(list []*Counter) []*Counter {
 func (t *Table) evictLocked(s *shard) {
 	s.expireLocked(time.Now().Unix())
 	_, drop := eviction.Select(t.capacity, s.appendCountersLocked(nil), (*Counter).evictionRank)
+	if s.leaving == nil {
+		s.leaving = map[string]*Counter{}
+	}
 	for _, c := range drop {
 		if evicted := c.evict(); evicted {
 			delete(s.counters, c.name)
+			s.leaving[c.name] = c
 			t.node.file.put(record{table: t.id, name: c.name})
 		}
 	}
@@ -80,7 +89,11 @@ func (t *Table) evictLocked(s *shard) {
 func (t *Table) all() iter.Seq[*Counter] {
 	return func(yield func(*Counter) bool) {
 		var list []*Counter
-		for i := range percpu.Paced(len(t.shards)) {
+		var pacer percpu.Pacer
+		for i := range t.shards {
+			if !t.node.stopping.Load() {
+				pacer.Pause()
+			}
 			t.shards[i].expire(time.Now())
 			list = t.shards[i].appendCounters(list[:0])
 			for _, c := range list {
