@@ -47,8 +47,10 @@ func (q *requestDispatcher) lease(ctx context.Context, m *configv1.Ask, list *co
 			Nodes:      uint32(g.Nodes),
 			Recallable: g.Recallable,
 			Recalling:  g.Recalling,
-			Ledger:     g.Ledger,
 		}
+	}
+	if len(grants) > 0 {
+		a.Grants[0].Ledger = grants[0].Ledger
 	}
 	return a
 }

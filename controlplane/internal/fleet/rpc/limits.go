@@ -40,7 +40,7 @@ func (b *rateLimiter) allow(now time.Time, size int) bool {
 
 // These limits apply to the requests that plugins send. Their volume depends on client traffic, so
 // exceeding a limit never ends the stream; the requests are only read more slowly.
-const requestsPerSecond, requestBytesPerSecond = 50_000, 32 << 20
+const requestsPerSecond, requestBytesPerSecond = 50_000, 64 << 20
 
 // pacer is the generic cell rate algorithm (GCRA) with a burst of one second.
 type pacer struct{ next time.Time }

@@ -23,7 +23,7 @@ const (
 	// Each allowance is a bucket size, large enough for the messages that a peer may have in flight.
 	// The bucket refills at refillPerSecond.
 	anonymousAllowance = 512 << 10
-	nodeAllowance      = maxReceive + 256<<10
+	nodeAllowance      = nodeWindow + maxReceive + 256<<10
 	refillPerSecond    = 16 << 10
 	// framingBytes is refunded with each message, for its frame headers and window updates.
 	framingBytes = 64

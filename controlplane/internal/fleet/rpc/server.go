@@ -85,12 +85,12 @@ const (
 	// those in limits.go, so none may be lowered.
 	maxReceive          = 4 << 20
 	maxAnonymousReceive = 64 << 10
-	// windowSize is the HTTP/2 receive window in bytes. It is static, because bandwidth-delay product
-	// estimation costs a ping per message.
-	windowSize       = 64 << 10
-	maxStreams       = 4
-	maxHeaderBytes   = 16 << 10
-	handshakeTimeout = 20 * time.Second
+	// The HTTP/2 receive windows are static, because bandwidth-delay product estimation costs a ping per
+	// message. A node's holds all the reports and usage that it may have in flight.
+	nodeWindow, anonymousWindow = 4 << 20, 64 << 10
+	maxStreams                  = 4
+	maxHeaderBytes              = 16 << 10
+	handshakeTimeout            = 20 * time.Second
 	// idleTimeout closes a connection without calls.
 	idleTimeout = time.Minute
 	// minPingInterval is well below the 15 s keepalive of nodes.
@@ -107,8 +107,8 @@ func New(o Options) (*Server, error) {
 	}
 
 	s := &Server{
-		nodes:     newGRPCServer(maxReceive),
-		anonymous: newGRPCServer(maxAnonymousReceive),
+		nodes:     newGRPCServer(maxReceive, nodeWindow),
+		anonymous: newGRPCServer(maxAnonymousReceive, anonymousWindow),
 		tls:       o.TLS.Clone(),
 		health:    health.NewServer(),
 		limiter:   newConnLimiter(connLimits()),
@@ -158,12 +158,12 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-func newGRPCServer(maxMessage int) *grpc.Server {
+func newGRPCServer(maxMessage int, window int32) *grpc.Server {
 	return grpc.NewServer(
 		grpc.Creds(linkCredentials{credentials.NewTLS(nil)}), grpc.InTapHandle(debitCallCost), grpc.UnaryInterceptor(refundCallCost),
 		grpc.ForceServerCodecV2(newCodec()), grpc.WaitForHandlers(true),
 		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxConcurrentStreams(maxStreams), grpc.MaxHeaderListSize(maxHeaderBytes),
-		grpc.StaticStreamWindowSize(windowSize), grpc.StaticConnWindowSize(windowSize),
+		grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
 		grpc.ReadBufferSize(0), // TLS already buffers a record
 		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: idleTimeout, Timeout: sendTimeout}),

@@ -44,15 +44,16 @@ const (
 )
 
 // features are the protocol features of this control plane; see the Hello message in the proto file.
-var features = []string{encodingZstd, encodingZstd1, featureRepair, featureManifest, featureParts, featureShort, featureHeldBack}
+var features = []string{encodingZstd, encodingZstd1, featureRepair, featureManifest, featureParts, featureShort, featureHeldBack, featureCompressed}
 
 const (
-	featureRepair   = "repair"
-	featureManifest = "manifest"
-	featureParts    = "parts"
-	featureShort    = "short"
-	featureHeldBack = "held-back"
-	featureOneStore = "one-store"
+	featureRepair     = "repair"
+	featureManifest   = "manifest"
+	featureParts      = "parts"
+	featureShort      = "short"
+	featureHeldBack   = "held-back"
+	featureOneStore   = "one-store"
+	featureCompressed = "compressed-asks"
 	// featureReplicated asks nodes to check liveness often, as reconnecting may reach another control plane.
 	featureReplicated = "replicated"
 )
@@ -187,12 +188,9 @@ func (t *nodeStream) handle(message []byte) error {
 	if t.session == nil && len(message) > maxHello {
 		return status.Errorf(codes.InvalidArgument, "hello has %d bytes; the limit is %d", len(message), maxHello)
 	}
-	m := &configv1.SyncRequest{}
-	if hasTooManyParts(message, m, t.session == nil) {
-		return status.Error(codes.InvalidArgument, "a message has too many parts")
-	}
-	if err := proto.Unmarshal(message, m); err != nil {
-		return status.Errorf(codes.InvalidArgument, "cannot decode message: %v", err)
+	m, size, err := decodeRequest(message, t.session == nil)
+	if err != nil {
+		return status.Error(codes.InvalidArgument, err.Error())
 	}
 	if t.session == nil {
 		return t.handleHello(m)
@@ -201,12 +199,11 @@ func (t *nodeStream) handle(message []byte) error {
 	now := time.Now()
 	t.liveness.lastReceived.Store(t.liveness.nanosSinceStart(now))
 	if m.GetAsk() != nil {
-		time.Sleep(t.pacer.delay(now, len(message)))
-	} else if !t.rateLimit.allow(now, len(message)) {
+		time.Sleep(t.pacer.delay(now, size))
+	} else if !t.rateLimit.allow(now, size) {
 		return status.Error(codes.ResourceExhausted, errRateLimited.Error())
 	}
 
-	var err error
 	switch {
 	case t.session.Ended():
 		// Ignore messages after the session has ended.

@@ -330,7 +330,7 @@ func (c *Client) attempt(ctx context.Context, wait *backoff) {
 }
 
 // Hurry makes a client without a session dial at once, and from then on without backing off. It is for a node
-// that stops with something to deliver.
+// that stops with something to deliver, so encoding no longer pauses for requests either.
 func (c *Client) Hurry() {
 	if already := c.hurried.Swap(true); already {
 		return

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
 
 	"google.golang.org/protobuf/proto"
 
@@ -15,25 +13,14 @@ import (
 	"github.com/sluice-gateway/sluice/shared/percpu"
 )
 
-// leaseBuffers pools the encoded lease requests, which would otherwise be much of a busy node's garbage.
-var leaseBuffers = sync.Pool{New: func() any { return new([]byte) }}
-
-var _ lease.Reporter = pluginControl{}
-
 // Lease implements pdk.Control.
 func (c pluginControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
-	return c.lease(ctx, requests, nil, func() {})
-}
-
-// Report implements lease.Reporter.
-func (c pluginControl) Report(ctx context.Context, pacer *percpu.Pacer, requests []pdk.LeaseRequest, spare []pdk.LeaseGrant) ([]pdk.LeaseGrant, error) {
-	return c.lease(ctx, requests, spare, pacer.Pause)
-}
-
-// lease makes one call, and returns the grants in the memory of spare. It calls pause before it encodes each request.
-func (c pluginControl) lease(ctx context.Context, requests []pdk.LeaseRequest, spare []pdk.LeaseGrant, pause func()) ([]pdk.LeaseGrant, error) {
-	buffer, _ := leaseBuffers.Get().(*[]byte)
-	defer leaseBuffers.Put(buffer)
+	buffer, _ := buffers.Get().(*[]byte)
+	defer buffers.Put(buffer)
+	pause := new(percpu.Pacer).Pause
+	if c.client.hurried.Load() {
+		pause = func() {}
+	}
 	m, err := encodeLeaseRequests(buffer, requests, pause)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", pdk.ErrWriteRefused, err)
@@ -55,7 +42,7 @@ func (c pluginControl) lease(ctx context.Context, requests []pdk.LeaseRequest, s
 		return nil, fmt.Errorf("the control plane responded to %d of %d lease requests", len(a.GetGrants()), len(requests))
 	}
 
-	grants := slices.Grow(spare[:0], len(requests))
+	grants := make([]pdk.LeaseGrant, 0, len(requests))
 	for _, g := range a.GetGrants() {
 		grants = append(grants, pdk.LeaseGrant{
 			Granted:    g.GetGranted(),
@@ -65,7 +52,7 @@ func (c pluginControl) lease(ctx context.Context, requests []pdk.LeaseRequest, s
 			Nodes:      max(1, int(g.GetNodes())),
 			Recallable: g.GetRecallable(),
 			Recalling:  g.GetRecalling(),
-			Ledger:     g.GetLedger(),
+			Ledger:     a.GetGrants()[0].GetLedger(),
 		})
 	}
 	return grants, nil

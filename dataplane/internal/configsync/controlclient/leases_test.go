@@ -80,7 +80,7 @@ func TestUnsendableLeaseRequestsAreRefused(t *testing.T) {
 		"too many":      make([]pdk.LeaseRequest, maxAskItems+1),
 		"invalid UTF-8": {{Counter: "\xff"}},
 	} {
-		if _, err := (pluginControl{}).Lease(t.Context(), requests); !errors.Is(err, pdk.ErrWriteRefused) {
+		if _, err := (pluginControl{client: new(Client)}).Lease(t.Context(), requests); !errors.Is(err, pdk.ErrWriteRefused) {
 			t.Errorf("%s: Lease() = %v, want %v", name, err, pdk.ErrWriteRefused)
 		}
 	}

@@ -1,16 +1,22 @@
 package controlclient
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/klauspost/compress/s2"
 	"golang.org/x/time/rate"
 	"google.golang.org/protobuf/proto"
 
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
 
@@ -24,18 +30,27 @@ const (
 	// sendReserve is the part of the burst that command results larger than smallResult may not use.
 	sendReserve = 8 << 20
 	smallResult = 64 << 10
+	// minCompressed is the size from which an Ask is compressed.
+	minCompressed = 1 << 10
 )
 
 var (
-	errTooLarge = errors.New("the message is too large for the configuration stream")
-	errTooFast  = errors.New("the node has sent too many large results; try again in a few seconds")
+	errTooLarge  = errors.New("the message is too large for the configuration stream")
+	errTooFast   = errors.New("the node has sent too many large results; try again in a few seconds")
+	errCongested = fmt.Errorf("%w: the stream is congested: %w", pdk.ErrControlPlaneUnreachable, lease.ErrNotSent)
 )
+
+// buffers pools the memory of encoded Asks, which would otherwise be much of a busy node's garbage.
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 func newSendBudget() *rate.Limiter { return rate.NewLimiter(sendRate, sendBurst) }
 
-// send is the only way onto the stream. After errTooLarge or errTooFast, nothing was sent and the stream
-// is intact.
-func (s *session) send(m *configv1.SyncRequest) error {
+// send is sendWithin for a message that waits for as long as the stream lasts.
+func (s *session) send(m *configv1.SyncRequest) error { return s.sendWithin(context.Background(), m) }
+
+// sendWithin is the only way onto the stream. It waits for its turn until ctx is done. After errTooLarge,
+// errTooFast or errCongested, nothing was sent and the stream is intact.
+func (s *session) sendWithin(ctx context.Context, m *configv1.SyncRequest) (err error) {
 	size := proto.Size(m)
 	if size > maxSend {
 		return fmt.Errorf("%w: it has %d bytes, and the limit is %d MiB", errTooLarge, size, maxSend>>20)
@@ -43,12 +58,35 @@ func (s *session) send(m *configv1.SyncRequest) error {
 	if err := s.admit(m, size); err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	if m.GetAsk() != nil && s.compresses && size >= minCompressed && size <= maxSend/2 { // what does not shrink must still fit
+		if m, err = compress(m); err != nil {
+			return err
+		}
+	}
+
+	select {
+	case s.sending <- struct{}{}:
+	case <-ctx.Done():
+		return errCongested
+	}
+	defer func() { <-s.sending }()
 	if s.closed {
 		return io.EOF
 	}
 	return s.stream.Send(m)
+}
+
+// compress wraps a message. The names in lease requests mostly repeat each other, so a report shrinks several times.
+func compress(m *configv1.SyncRequest) (*configv1.SyncRequest, error) {
+	buffer, _ := buffers.Get().(*[]byte)
+	defer buffers.Put(buffer)
+	plain, err := proto.MarshalOptions{}.MarshalAppend((*buffer)[:0], m)
+	if err != nil {
+		return nil, err
+	}
+	*buffer = slices.Grow(plain, s2.MaxEncodedLen(len(plain)))
+	compressed := s2.Encode((*buffer)[len(plain):], plain)
+	return &configv1.SyncRequest{Message: &configv1.SyncRequest_Compressed{Compressed: slices.Clone(compressed)}}, nil
 }
 
 // admit applies the limits other than a message's size, and waits for the budget if necessary.

@@ -30,6 +30,7 @@ func supportedFeatures() []string {
 const (
 	featureShort      = "short"
 	featureReplicated = "replicated"
+	featureCompressed = "compressed-asks"
 )
 
 const (
@@ -37,8 +38,8 @@ const (
 	bufferSize = 16 << 10
 	// flowControlWindow is the HTTP/2 flow-control window in bytes. It is static because gRPC's
 	// bandwidth estimation costs one ping per change. It lets a 20 MB snapshot saturate a 100 Mbit/s
-	// link with an 80 ms round trip.
-	flowControlWindow = 1 << 20
+	// link, and the responses to all reports in flight fill at most half of it.
+	flowControlWindow = 4 << 20
 	welcomeTimeout    = 15 * time.Second
 	commandTimeout    = 30 * time.Second
 	leaveTimeout      = 200 * time.Millisecond
@@ -63,6 +64,8 @@ type session struct {
 	postponed *config.Update
 	// replicated reports that the control plane shares its store with others.
 	replicated bool
+	// compresses reports that the control plane accepts compressed Asks.
+	compresses bool
 	// leaving means that the session will end, because the node has left this control plane's store.
 	leaving bool
 	// persisted is the position on disk that has not been reported yet. It is normally sent with the
@@ -93,8 +96,21 @@ type session struct {
 	supportsHeldBack bool
 
 	budget *rate.Limiter // of bytes to send
-	mu     sync.Mutex    // serializes sends
-	closed bool          // the send side is closed
+	// sending is a semaphore that serializes sends. Unlike a mutex, it can be waited for with a context.
+	sending chan struct{}
+	closed  bool // the send side is closed
+}
+
+func newSession(c *Client, stream grpc.BidiStreamingClient[configv1.SyncRequest, configv1.SyncResponse]) *session {
+	return &session{
+		c:       c,
+		stream:  stream,
+		began:   time.Now(),
+		slots:   make(chan struct{}, maxCommands),
+		saved:   make(chan struct{}, 1),
+		budget:  newSendBudget(),
+		sending: make(chan struct{}, 1),
+	}
 }
 
 // runSession connects and receives until the stream ends. connected reports whether the control plane
@@ -126,7 +142,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 		return false, 0, err
 	}
 
-	s := &session{c: c, stream: stream, began: time.Now(), slots: make(chan struct{}, maxCommands), saved: make(chan struct{}, 1), budget: newSendBudget()}
+	s := newSession(c, stream)
 	defer s.work.Wait()
 	defer cancel(nil)
 
@@ -179,7 +195,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 		f.Connected = true
 		f.ControlError = ""
 	})
-	s.requests = newRequestMux(s.send)
+	s.requests = newRequestMux(s.sendWithin)
 	c.setSession(s, s.requests)
 	if c.o.QuotaResets != nil {
 		s.work.Go(func() { c.followQuotaResets(ctx) })
@@ -225,8 +241,8 @@ func (c *Client) closeStreamGracefully(cancel context.CancelCauseFunc) {
 	if c.o.Traffic != nil {
 		_ = s.sendTraffic() // ignore the error: a broken stream cannot be closed gracefully anyway
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.sending <- struct{}{}
+	defer func() { <-s.sending }()
 	s.closed = true
 	_ = s.stream.CloseSend() // it never fails
 }
@@ -315,6 +331,7 @@ func (s *session) receiveWelcome(ctx context.Context, cancel context.CancelCause
 	s.head = head
 	s.short = slices.Contains(w.GetFeatures(), featureShort)
 	s.replicated = slices.Contains(w.GetFeatures(), featureReplicated)
+	s.compresses = slices.Contains(w.GetFeatures(), featureCompressed)
 	s.supportsHeldBack = slices.Contains(w.GetFeatures(), featureHeldBack)
 
 	held := ""

@@ -400,6 +400,7 @@ type SyncRequest struct {
 	//	*SyncRequest_Ask
 	//	*SyncRequest_Inventory
 	//	*SyncRequest_Traffic
+	//	*SyncRequest_Compressed
 	Message       isSyncRequest_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -505,6 +506,15 @@ func (x *SyncRequest) GetTraffic() *Traffic {
 	return nil
 }
 
+func (x *SyncRequest) GetCompressed() []byte {
+	if x != nil {
+		if x, ok := x.Message.(*SyncRequest_Compressed); ok {
+			return x.Compressed
+		}
+	}
+	return nil
+}
+
 type isSyncRequest_Message interface {
 	isSyncRequest_Message()
 }
@@ -537,6 +547,12 @@ type SyncRequest_Traffic struct {
 	Traffic *Traffic `protobuf:"bytes,7,opt,name=traffic,proto3,oneof"`
 }
 
+type SyncRequest_Compressed struct {
+	// A SyncRequest with an Ask, as one S2 block. It is sent only if the control plane has the
+	// feature "compressed-asks".
+	Compressed []byte `protobuf:"bytes,8,opt,name=compressed,proto3,oneof"`
+}
+
 func (*SyncRequest_Hello) isSyncRequest_Message() {}
 
 func (*SyncRequest_Ack) isSyncRequest_Message() {}
@@ -550,6 +566,8 @@ func (*SyncRequest_Ask) isSyncRequest_Message() {}
 func (*SyncRequest_Inventory) isSyncRequest_Message() {}
 
 func (*SyncRequest_Traffic) isSyncRequest_Message() {}
+
+func (*SyncRequest_Compressed) isSyncRequest_Message() {}
 
 // SyncResponse is a message from the control plane.
 type SyncResponse struct {
@@ -3704,7 +3722,7 @@ type LeaseGrant struct {
 	// The grant is short because of other nodes' allowances, which are being recalled.
 	Recalling bool `protobuf:"varint,7,opt,name=recalling,proto3" json:"recalling,omitempty"`
 	// Changes whenever the control plane may have lost counts; the node then reports all its
-	// counters again. 0 if the control plane cannot tell.
+	// counters again. 0 if the control plane cannot tell. Only the first grant of an answer has it.
 	Ledger        uint64 `protobuf:"fixed64,8,opt,name=ledger,proto3" json:"ledger,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3800,7 +3818,7 @@ var File_sluice_config_v1_sync_proto protoreflect.FileDescriptor
 
 const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\n" +
-	"\x1bsluice/config/v1/sync.proto\x12\x10sluice.config.v1\"\x8b\x03\n" +
+	"\x1bsluice/config/v1/sync.proto\x12\x10sluice.config.v1\"\xad\x03\n" +
 	"\vSyncRequest\x12/\n" +
 	"\x05hello\x18\x01 \x01(\v2\x17.sluice.config.v1.HelloH\x00R\x05hello\x12)\n" +
 	"\x03ack\x18\x02 \x01(\v2\x15.sluice.config.v1.AckH\x00R\x03ack\x12,\n" +
@@ -3808,7 +3826,10 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x0ecommand_result\x18\x04 \x01(\v2\x1f.sluice.config.v1.CommandResultH\x00R\rcommandResult\x12)\n" +
 	"\x03ask\x18\x05 \x01(\v2\x15.sluice.config.v1.AskH\x00R\x03ask\x12;\n" +
 	"\tinventory\x18\x06 \x01(\v2\x1b.sluice.config.v1.InventoryH\x00R\tinventory\x125\n" +
-	"\atraffic\x18\a \x01(\v2\x19.sluice.config.v1.TrafficH\x00R\atrafficB\t\n" +
+	"\atraffic\x18\a \x01(\v2\x19.sluice.config.v1.TrafficH\x00R\atraffic\x12 \n" +
+	"\n" +
+	"compressed\x18\b \x01(\fH\x00R\n" +
+	"compressedB\t\n" +
 	"\amessage\"\xa2\x04\n" +
 	"\fSyncResponse\x125\n" +
 	"\awelcome\x18\x01 \x01(\v2\x19.sluice.config.v1.WelcomeH\x00R\awelcome\x12/\n" +
@@ -4270,6 +4291,7 @@ func file_sluice_config_v1_sync_proto_init() {
 		(*SyncRequest_Ask)(nil),
 		(*SyncRequest_Inventory)(nil),
 		(*SyncRequest_Traffic)(nil),
+		(*SyncRequest_Compressed)(nil),
 	}
 	file_sluice_config_v1_sync_proto_msgTypes[1].OneofWrappers = []any{
 		(*SyncResponse_Welcome)(nil),
