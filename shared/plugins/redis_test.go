@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/llm"
@@ -105,16 +106,21 @@ func callModel(x *pdk.Exchange) error {
 func (n *redisNodes) request(t *testing.T) (reached bool, status retry.Status) {
 	p := pdktest.Build(t, n.options)
 	before := n.peerCalls.Load()
-	header := [][2]string{{"Authorization", "Bearer t"}, {"Content-Type", "application/json"}}
-	x := p.NewExchange(pdktest.Request{Method: http.MethodPost, Header: header, Body: `{"query":"{a}"}`})
-	r := pdktest.Run(t, x, []*pdktest.Plugin{p, {Phases: pdk.Phases{Access: callModel}}}, func(*pdk.Exchange) pdktest.Response {
-		header := [][2]string{{"X-Kong-Limit", "a=1"}, {"Cache-Control", "public, max-age=3600"}, {"Content-Type", "application/json"}}
-		return pdktest.Response{Status: 200, Header: header, Body: "{}"}
-	})
+	r := requestThrough(t, p, pdktest.Start)
 	if n.hasPeer {
 		return n.peerCalls.Load() > before, n.status()
 	}
 	return r.Called, n.status()
+}
+
+// requestThrough sends a request that each user of Redis acts on.
+func requestThrough(t *testing.T, p *pdktest.Plugin, at time.Time) *pdktest.Result {
+	header := [][2]string{{"Authorization", "Bearer t"}, {"Content-Type", "application/json"}}
+	x := p.NewExchange(pdktest.Request{At: at, Method: http.MethodPost, Header: header, Body: `{"query":"{a}"}`})
+	return pdktest.Run(t, x, []*pdktest.Plugin{p, {Phases: pdk.Phases{Access: callModel}}}, func(*pdk.Exchange) pdktest.Response {
+		header := [][2]string{{"X-Kong-Limit", "a=1"}, {"Cache-Control", "public, max-age=3600"}, {"Content-Type", "application/json"}}
+		return pdktest.Response{Status: 200, Header: header, Body: "{}"}
+	})
 }
 
 func (n *redisNodes) status() retry.Status {

@@ -59,7 +59,7 @@ tests:
           - exp_labels: {severity: ticket, kind: redis, name: "r:6379"}
             exp_annotations:
               summary: redis r:6379 fails for 2 node(s)
-              description: Plugins that need it refuse requests, or fail open, as rate limits do by default. The nodes' logs have the error.
+              description: Plugins that need it refuse requests, or work without it. The nodes' logs have the error.
       - {eval_time: 7m, alertname: SluiceDependencyDown}
   - name: rate limits cannot count, until Redis accepts their script
     interval: 1m
@@ -72,7 +72,7 @@ tests:
           - exp_labels: {severity: page, check: limit_not_enforced}
             exp_annotations:
               summary: Rate limits cannot count in 1 Redis server(s)
-              description: They pass every request, count per node or respond with 500. Run sluice status for the server and its reply.
+              description: They count per node or respond with 500. Run sluice status for the server and its reply.
       - {eval_time: 7m, alertname: SluiceLimitNotEnforced}
   - name: a cache shares the Redis of rate limits, until it is moved
     interval: 1m

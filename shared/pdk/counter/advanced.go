@@ -136,7 +136,6 @@ func (c *Config) Open(env pdk.Env, redisPrefix string) (Store, Identity) {
 		SyncRate:    Seconds(c.SyncRate),
 		Redis:       &c.Redis,
 		RedisPrefix: redisPrefix,
-		Buffered:    true,
 		MaxDrift:    advancedMaxDrift,
 	}
 	if c.SyncRate < 0 {

@@ -13,12 +13,13 @@ import (
 
 // bufferedStore is a write-behind cache of counts in Redis. It decides locally while its counts are
 // fresh and few of them are unsent, and otherwise queries Redis. While Redis is down it decides locally
-// and sends the counts later.
+// and sends the counts later, unless it fails closed.
 type bufferedStore struct {
-	table    *table
-	remote   *redisStore
-	syncRate time.Duration
-	maxDrift float64
+	table      *table
+	remote     *redisStore
+	syncRate   time.Duration
+	maxDrift   float64
+	failClosed bool
 }
 
 // pendingCounts is the part of a window's count that Redis has not confirmed yet.
@@ -28,7 +29,7 @@ type pendingCounts struct {
 }
 
 func openBuffered(env pdk.Env, o *Options, t *table, remote *redisStore) *bufferedStore {
-	s := &bufferedStore{table: t, remote: remote, syncRate: o.SyncRate, maxDrift: o.MaxDrift}
+	s := &bufferedStore{table: t, remote: remote, syncRate: o.SyncRate, maxDrift: o.MaxDrift, failClosed: o.FailClosed}
 	env.Every(cmp.Or(o.SyncRate, time.Second), s.sync)
 	env.Go(func(ctx context.Context) {
 		<-ctx.Done()
@@ -45,10 +46,10 @@ func (w *Window) pendingLocked() *pendingCounts {
 	return s.pending
 }
 
-func (s *bufferedStore) Take(u *Usage) error { s.takeOrRead(u, true); return nil }
-func (s *bufferedStore) Read(u *Usage) error { s.takeOrRead(u, false); return nil }
+func (s *bufferedStore) Take(u *Usage) error { return s.takeOrRead(u, true) }
+func (s *bufferedStore) Read(u *Usage) error { return s.takeOrRead(u, false) }
 
-func (s *bufferedStore) takeOrRead(u *Usage, take bool) {
+func (s *bufferedStore) takeOrRead(u *Usage, take bool) error {
 	e := s.table.attachEntry(u)
 	e.mu.Lock()
 	exhausted := u.loadCounts()
@@ -58,8 +59,9 @@ func (s *bufferedStore) takeOrRead(u *Usage, take bool) {
 		defer e.waiting.Add(-1)
 		onResult := s.beginSendLocked(e, u)
 		e.mu.Unlock()
-		if s.remote.submitAndWait(u, take, onResult) == nil {
-			return
+		err := s.remote.submitAndWait(u, take, onResult)
+		if err == nil || s.failClosed {
+			return err
 		}
 		e.mu.Lock()
 	}
@@ -72,6 +74,7 @@ func (s *bufferedStore) takeOrRead(u *Usage, take bool) {
 		}
 	}
 	s.scheduleSync(e)
+	return nil
 }
 
 func (s *bufferedStore) Add(u *Usage) {

@@ -23,7 +23,7 @@ const (
 )
 
 // Store counts usage. It is safe for concurrent use and keeps no reference to a Usage. Only a
-// Redis store that is not Buffered returns errors, and it has logged them.
+// Redis store with FailClosed returns errors, and it has logged them.
 type Store interface {
 	// Take counts one request in all windows, or sets Denied when one of them is exhausted. A
 	// denied request is counted only with Penalty.
@@ -69,9 +69,10 @@ type Options struct {
 	// counters by default. In Redis it uses Kong's key names, so that both gateways share counters. Those
 	// ignore Namespace, and omit the identifier type prefix.
 	KongKeys bool
-	// Buffered keeps counts on the node between synchronizations and while Redis is down.
-	Buffered bool
-	// MaxDrift is the fraction of a limit that a Buffered store admits before it synchronizes early.
+	// FailClosed makes the store return Redis's errors. By default, the node decides by its own counts while
+	// Redis fails, and sends them later.
+	FailClosed bool
+	// MaxDrift is the fraction of a limit that a Redis store admits before it synchronizes early.
 	MaxDrift float64
 }
 
@@ -118,12 +119,14 @@ func Open(env pdk.Env, o Options) Store {
 		return &clusterStore{leases: leases, prefix: name + ":", maxAge: o.SyncRate, anyAmount: o.AnyAmount}
 	case Redis:
 		server, _ := pdk.SharedKey(o.Redis) // if this fails, redis.Shared fails in the same way below
-		remote := openRedis(env, &o, server, redisPrefix(env, &o, workspace, name))
-		if !o.Buffered {
-			return remote
+		prefix := redisPrefix(env, &o, workspace, name)
+		remote := openRedis(env, &o, server, prefix)
+		if o.FailClosed && o.SyncRate == 0 {
+			return remote // the node's own counts would never be used
 		}
-		if o.Namespace != "" {
-			name += "/" + server // other configs of the namespace may use another Redis
+		// Configs share the node's counts if they share those in Redis.
+		if o.KongKeys || o.Namespace != "" {
+			name = prefix + "/" + server
 		}
 		return openBuffered(env, &o, openTable(env, name, capacity), remote)
 	}

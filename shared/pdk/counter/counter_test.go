@@ -73,7 +73,7 @@ func newHosts(t testing.TB, n int) (hosts []*testHost) {
 }
 
 func redisOptions(t testing.TB, record string) Options {
-	o := Options{Strategy: Redis, RedisPrefix: t.Name(), MaxDrift: advancedMaxDrift}
+	o := Options{Strategy: Redis, RedisPrefix: t.Name(), FailClosed: true, MaxDrift: advancedMaxDrift}
 	if err := json.Unmarshal([]byte(record), &o.Redis); err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func forEachRedisStore(t *testing.T, test func(t *testing.T, o Options)) {
 	for _, name := range []string{"direct", "buffered", "sync_rate"} {
 		t.Run(name, func(t *testing.T) {
 			o := redisOptions(t, redistest.Start(t).Config())
-			o.Buffered = name != "direct"
+			o.FailClosed = name == "direct"
 			if name == "sync_rate" {
 				o.SyncRate = time.Hour
 			}

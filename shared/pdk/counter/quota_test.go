@@ -79,7 +79,7 @@ func TestBufferedQuotaIsKnownOnlyWhileRedisResponds(t *testing.T) {
 	testkit.Integration(t)
 	server := redistest.Start(t)
 	o := redisOptions(t, server.Config())
-	o.Buffered = true
+	o.FailClosed = false
 	l := limiterOf(Open(newHosts(t, 1)[0], o), Periods{Hour: 5}.Limits(), "consumer")
 	if got := l.Quotas(requestOfAnn(), nil, 2); got[0].Remaining == nil {
 		t.Errorf("got %+v, want a known quota", got)

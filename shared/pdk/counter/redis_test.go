@@ -126,7 +126,7 @@ func TestBufferedSurvivesAnOutage(t *testing.T) {
 	testkit.Integration(t)
 	server, hosts := redistest.Start(t), newHosts(t, 2)
 	o, limits := redisOptions(t, server.Config()), []Limit{Every(60, 5, true)}
-	o.Buffered = true
+	o.FailClosed = false
 	s := Open(hosts[0], o)
 	countAdmitted(s, "k", limits, windowEdge, 2, false)
 	server.Must("SAVE")
@@ -147,7 +147,7 @@ func TestSweepKeepsAKeyThatWaitsForRedis(t *testing.T) {
 	testkit.Integration(t)
 	server := redistest.Start(t)
 	o, limits := redisOptions(t, server.Config()), []Limit{Every(60, 1, false)}
-	o.Buffered = true
+	o.FailClosed = false
 	s := Open(newHosts(t, 1)[0], o).(*bufferedStore)
 	server.Must("CLIENT", "PAUSE", testkit.Timeout.Milliseconds(), "WRITE")
 	first := make(chan int, 1)
@@ -166,7 +166,7 @@ func TestSyncRateReducesRedisCalls(t *testing.T) {
 	testkit.Integration(t)
 	server := redistest.Start(t)
 	o := redisOptions(t, server.Config())
-	o.Buffered = true
+	o.FailClosed = false
 	o.SyncRate = time.Hour
 	got := countAdmitted(Open(newHosts(t, 1)[0], o), "k", []Limit{Every(60, 1e6, true)}, windowEdge, 1000, false)
 	if calls := scriptCalls(server); got != 1000 || calls > 2 {
@@ -220,7 +220,7 @@ func (h *stoppableHost) stop() {
 func TestBufferedCountsReachOtherNodes(t *testing.T) {
 	testkit.Integration(t)
 	o := redisOptions(t, redistest.Start(t).Config())
-	o.Buffered = true
+	o.FailClosed = false
 	o.SyncRate = time.Minute
 	hosts := newHosts(t, 2)
 	leaving := &stoppableHost{testHost: hosts[1]}
@@ -245,13 +245,39 @@ func TestBufferedCountsReachOtherNodes(t *testing.T) {
 	}
 }
 
+func TestConfigsThatShareKeysInRedisShareThemInAnOutage(t *testing.T) {
+	testkit.Integration(t)
+	server := redistest.Start(t)
+	o := redisOptions(t, server.Config())
+	o.KongKeys = true
+	o.FailClosed = false
+	server.Stop()
+
+	node := newHosts(t, 1)[0]
+	admitted := 0
+	for _, id := range []string{"first", "second"} {
+		admitted += countAdmitted(Open(renamedHost{node, id}, o), "k", Periods{Hour: 2}.Limits(), windowEdge, 3, false)
+	}
+	if admitted != 2 {
+		t.Errorf("admitted %d, want 2", admitted)
+	}
+}
+
+// renamedHost is the environment of another config on the same node.
+type renamedHost struct {
+	*testHost
+	id string
+}
+
+func (h renamedHost) PluginID() string { return h.id }
+
 func TestNamespaceIsNotSharedAcrossRedisServers(t *testing.T) {
 	testkit.Integration(t)
 	node := newHosts(t, 1)[0]
 	for server := range 2 {
 		o := redisOptions(t, redistest.Start(t).Config())
 		o.Namespace = "a"
-		o.Buffered = true
+		o.FailClosed = false
 		o.SyncRate = time.Hour
 		if got := countAdmitted(Open(node, o), "k", Periods{Hour: 2}.Limits(), windowEdge, 3, false); got != 2 {
 			t.Errorf("server %d: admitted %d, want 2", server, got)

@@ -3,8 +3,8 @@ package counter
 import "time"
 
 // refund reverts a Take that admitted a request, in the windows whose counts are still in use. When it
-// returns, the node admits another request in its place. If Redis fails, the request stays counted, unless
-// the store is buffered.
+// returns, the node admits another request in its place. If Redis fails, the request stays counted only in
+// a store that fails closed.
 func refund(store Store, taken *Usage, now time.Time) {
 	if _, local := store.(localStore); local {
 		refundLocal(taken)

@@ -2,9 +2,8 @@ description: |
   [Limits requests](../how-to/rate-limiting.md) in windows from a second to a year: per node, in Redis or cluster-wide.
 example: {minute: 100, policy: cluster}
 failure: |
-  A request over the limit gets 429. While a [Redis server](../security/rate-limiting-redis.md) is down, requests for its keys pass uncounted,
-  or get 500 with `fault_tolerant: false`. With policy `cluster` and the control plane down, each node admits its share of the limit
-  and what it had already been granted, regardless of `fault_tolerant`.
+  A request over the limit gets 429. While Redis or the control plane is down, nodes [count locally](../security/rate-limiting.md#strategies).
+  With `fault_tolerant: false`, requests get 500 while Redis is down.
 reach_reviewed: true
 harmless_fields: [path] # of a URL
 form: {minute: 5, policy: local}

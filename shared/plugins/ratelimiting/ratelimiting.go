@@ -75,7 +75,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		Redis:       &c.Redis,
 		RedisPrefix: "ratelimit",
 		KongKeys:    true,
-		Buffered:    c.SyncRate > 0,
+		FailClosed:  !c.FaultTolerant,
 		SyncRate:    counter.Seconds(c.SyncRate),
 		MaxDrift:    math.Inf(1),
 	})
@@ -99,10 +99,6 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	u := counter.NewUsage(key, p.limits, x.Start)
 	if err := p.store.Take(u); err != nil {
 		u.Release()
-		if p.FaultTolerant {
-			x.Note("not counted: the counter store is unavailable and fault_tolerant is on")
-			return nil
-		}
 		return x.WithReason(reason.OfCall(err, "the counter store is unavailable and fault_tolerant is off")).Fail(500, "")
 	}
 

@@ -13,7 +13,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis"
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
-	"github.com/sluice-gateway/sluice/shared/plugins/ratelimiting"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
@@ -121,18 +120,20 @@ func TestRedisDown(t *testing.T) {
 	testkit.Integration(t)
 	for _, test := range []struct {
 		name, config string
-		status       int
+		statuses     []int
 	}{
-		{"tolerant", `"minute":1`, 200},
-		{"not tolerant", `"minute":1,"fault_tolerant":false`, 500},
+		{"tolerant", `"minute":1`, []int{200, 429, 429}},
+		{"not tolerant", `"minute":1,"fault_tolerant":false`, []int{500, 500, 500}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := redistest.Start(t)
 			p := build(t, config(s.Config(), test.config))
 			s.Stop()
-			for range 3 {
-				if r := p.Do(pdktest.Request{}); r.Status != test.status || r.Err != nil || len(headers(r)) > 0 {
-					t.Errorf("got %d %q %v", r.Status, r.Body, r.Err)
+			for _, want := range test.statuses {
+				r := p.Do(pdktest.Request{})
+				hasHeaders := len(headers(r)) > 0
+				if r.Status != want || r.Err != nil || hasHeaders != (want != 500) {
+					t.Errorf("got %d %q %v %v, want %d", r.Status, r.Body, headers(r), r.Err, want)
 				}
 			}
 		})
@@ -194,7 +195,9 @@ func TestRedisSync(t *testing.T) {
 	if err := json.Unmarshal([]byte(s.Config()), &c); err != nil || !redis.Shared(one.Env, &c).Paused() {
 		t.Errorf("a Redis that is away is asked, and logged about, at each exchange: %v", err)
 	}
-	if ratelimiting.Counters(one.Env.Shared("counters/"+one.Env.PluginID(), nil)) < 1200 {
-		t.Error("counters were lost")
+	for i := range 1200 {
+		if r := do(one, fmt.Sprint("many", i)); r.Get("RateLimit-Remaining") != "8" {
+			t.Fatalf("counter %d was lost: %v", i, headers(r))
+		}
 	}
 }

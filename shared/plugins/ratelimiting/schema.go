@@ -38,7 +38,7 @@ func configField() schema.Field {
 			Described("With limit_by path, all clients share one counter for exactly this path. All other paths are limited too, per IP address."),
 		policy,
 		schema.Field{Name: "fault_tolerant", Type: schema.Boolean, Default: true, Required: true}.
-			Described("Proxy requests uncounted while Redis is unreachable, instead of returning 500."),
+			Described("Count on each node while Redis is down, instead of returning 500."),
 		schema.Redis(),
 		schema.Field{Name: "hide_client_headers", Type: schema.Boolean, Default: false, Required: true}.
 			Described("Omit the rate limit response headers."),

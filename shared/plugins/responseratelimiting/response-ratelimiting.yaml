@@ -1,8 +1,7 @@
 example: {limits: {sms: {minute: 10}}, policy: cluster}
 failure: |
-  A request over the limit gets 429. While a [Redis server](../security/rate-limiting-redis.md) is down, requests for its keys pass uncounted,
-  or get 500 with `fault_tolerant: false`. With policy `cluster` and the control plane down, each node admits its share of the limit
-  and what it had already been granted, regardless of `fault_tolerant`.
+  A request over the limit gets 429. While Redis or the control plane is down, nodes [count locally](../security/rate-limiting.md#strategies).
+  With `fault_tolerant: false`, requests get 500 while Redis is down.
 reach_reviewed: true
 form: {limits: {video: {minute: 5}}}
 cases:

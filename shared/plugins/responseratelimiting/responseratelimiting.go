@@ -89,9 +89,14 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		}
 	}
 
+	var syncRate time.Duration // Redis is asked for every request
+	if c.Policy == counter.Cluster {
+		syncRate = time.Second
+	}
 	p.store = counter.Open(env, counter.Options{
 		Strategy:    c.Policy,
-		SyncRate:    time.Second,
+		SyncRate:    syncRate,
+		FailClosed:  !c.FaultTolerant,
 		AnyAmount:   true,
 		Redis:       &c.Redis,
 		RedisPrefix: "response-ratelimit",
@@ -107,17 +112,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
-	for _, q := range p.sent { // first, so that a client's own value does not pass while the store is down
-		x.Request.Header.Del(q.header)
-	}
-
 	u := counter.NewUsage(p.identity.Key(x, p.LimitBy), p.limits, x.Start)
 	if err := p.store.Read(u); err != nil {
 		u.Release()
-		if p.FaultTolerant {
-			x.Note("not counted: the counter store is unavailable and fault_tolerant is on")
-			return nil
-		}
 		return x.WithReason(reason.OfCall(err, "the counter store is unavailable and fault_tolerant is off")).Fail(500, "")
 	}
 

@@ -187,11 +187,11 @@ func TestRedis(t *testing.T) {
 func TestRedisDown(t *testing.T) {
 	testkit.Integration(t)
 	s := redistest.Start(t)
-	for tolerant, want := range map[bool]int{true: 200, false: 500} {
-		p := build(t, fmt.Sprintf(`{"policy":"redis","redis":%s,"limits":{"v":{"hour":5}},"fault_tolerant":%v}`, s.Config(), tolerant))
+	for tolerant, want := range map[bool][]int{true: {200, 200, 429}, false: {500, 500, 500}} {
+		p := build(t, fmt.Sprintf(`{"policy":"redis","redis":%s,"limits":{"v":{"hour":2}},"fault_tolerant":%v}`, s.Config(), tolerant))
 		s.Stop()
-		for range 3 {
-			if r := p.DoWith(pdktest.Request{}, reportingUpstream("v=1")); r.Status != want {
+		for _, status := range want {
+			if r := p.DoWith(pdktest.Request{}, reportingUpstream("v=1")); r.Status != status {
 				t.Errorf("tolerant %v: %d %s", tolerant, r.Status, r.Body)
 			}
 		}
@@ -262,7 +262,7 @@ func TestUpstreamGetsOnlyTheGatewaysRemainingQuota(t *testing.T) {
 		`"policy":"local"`:           "[[X-RateLimit-Remaining-my_sms 3]]",
 		`"hide_client_headers":true`: "[[X-RateLimit-Remaining-my_sms 3]]",
 
-		`"policy":"redis","redis":{"host":"127.0.0.1","port":` + port + `}`: "[]",
+		`"policy":"redis","redis":{"host":"127.0.0.1","port":` + port + `}`: "[[X-RateLimit-Remaining-my_sms 3]]",
 	} {
 		p := build(t, "{"+limits+","+config+"}")
 		p.DoWith(pdktest.Request{}, reportingUpstream("my_sms=2"))

@@ -39,7 +39,7 @@ func configField() schema.Field {
 		schema.OneOf(counter.Local, counter.Cluster, counter.Redis).Named("policy").Defaults(counter.Local).
 			Described("With local, each node counts by itself and allows the full limit. With cluster or redis, the nodes share the limit."),
 		schema.Field{Name: "fault_tolerant", Type: schema.Boolean, Default: true, Required: true}.
-			Described("Proxy requests uncounted while Redis is unreachable, instead of returning 500."),
+			Described("Count on each node while Redis is down, instead of returning 500."),
 		schema.Redis(),
 		schema.Field{Name: "block_on_first_violation", Type: schema.Boolean, Default: false, Required: true}.
 			Described(

@@ -140,7 +140,7 @@ func TestFaultsOfTheFleet(t *testing.T) {
 			"error: redis r:1: the server is down (connection refused)",
 			"error: redis s:1: the server responds with NOPERM",
 			"error: plugin log: held back on 2 data planes, and its requests get 503: no such secret",
-			"error: redis s:1: the server responds with NOPERM, so rate limits pass every request, count per node or respond with 500",
+			"error: redis s:1: the server responds with NOPERM, so rate limits count per node or respond with 500",
 			"error: data plane stuck: held: it is ahead",
 			"error: upstream u: h:1 is down on 1 data plane since 1970-01-01 00:00 UTC: timeout",
 			"error: service down: 50% of 2 requests failed with 502",

@@ -60,7 +60,7 @@ func (q *search) checkDependencies(nodes []*nodelist.NodeInfo, members []cluster
 		down.Fix = fix
 		q.found = append(q.found, down)
 		if d.Limits {
-			q.found = append(q.found, limitNotEnforced.at(server, "%s, so rate limits pass every request, count per node or respond with 500", state))
+			q.found = append(q.found, limitNotEnforced.at(server, "%s, so rate limits count per node or respond with 500", state))
 		}
 	}
 }

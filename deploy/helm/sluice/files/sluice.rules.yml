@@ -277,14 +277,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ if $labels.kind }}{{ $labels.kind }} {{ $labels.name }} fails for {{ $value }} node(s){{ else }}A dependency (see sluice status) fails{{ end }}"
-          description: Plugins that need it refuse requests, or fail open, as rate limits do by default. The nodes' logs have the error.
+          description: Plugins that need it refuse requests, or work without it. The nodes' logs have the error.
       - alert: SluiceLimitNotEnforced
         expr: max by (check) (sluice_problems{check="limit_not_enforced"}) > 0
         for: 2m
         labels: {severity: page}
         annotations:
           summary: Rate limits cannot count in {{ $value }} Redis server(s)
-          description: They pass every request, count per node or respond with 500. Run sluice status for the server and its reply.
+          description: They count per node or respond with 500. Run sluice status for the server and its reply.
       - alert: SluiceSharedRedis
         expr: max by (check) (sluice_problems{check="shared_redis"}) > 0
         for: 5m

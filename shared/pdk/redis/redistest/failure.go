@@ -15,6 +15,13 @@ func (s *Server) Freeze() {
 	}
 }
 
+// Thaw ends a Freeze. The server then runs the commands that it has received meanwhile.
+func (s *Server) Thaw() {
+	if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
 // Restart stops the server and starts it again with its saved data.
 func (s *Server) Restart() *Server {
 	s.Stop()
