@@ -88,7 +88,7 @@ type Count struct {
 	Requests Requests
 }
 
-// Batch is a delivery from a node. Source identifies a process, whose batches arrive in order.
+// Batch is a delivery from a node. The batches of a Source arrive in order. A busy process has up to 16 sources.
 type Batch struct {
 	Source   string
 	Sequence int64

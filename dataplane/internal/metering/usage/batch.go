@@ -59,6 +59,14 @@ func newBatch(source string, sequence uint64) *Batch {
 
 func (b *Batch) len() int { return len(b.LastUsed) }
 
+// total returns the number of requests.
+func (b *Batch) total() (requests uint64) {
+	for _, n := range b.Requests {
+		requests += n
+	}
+	return requests
+}
+
 func (b *Batch) idsOf(i int) *ids { return (*ids)(b.IDs[i*idsSize:]) }
 
 // appendCount appends an empty count, and returns its index.

@@ -93,6 +93,13 @@ func (e *entry) matches(consumer, credential string, now int64) bool {
 	return string(e.consumer[:]) == consumer && string(e.credential[:]) == credential && isSameDay(e.lastUsed, now)
 }
 
+func (e *entry) total() (requests uint64) {
+	for _, n := range e.requests {
+		requests += uint64(n)
+	}
+	return requests
+}
+
 func isSameDay(a, b int64) bool { return a/secondsPerDay == b/secondsPerDay }
 
 func classOf(status int) int {

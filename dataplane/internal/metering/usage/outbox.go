@@ -5,15 +5,16 @@ import (
 	"crypto/rand"
 	"fmt"
 	"hash/maphash"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/percpu"
 	"github.com/sluice-gateway/sluice/shared/retry"
 )
@@ -23,19 +24,16 @@ const (
 	saveInterval = 2 * time.Second
 	sendInterval = 5 * time.Second
 	minPause     = 2 * time.Second
-	// sendSpread is the time over which a delivery's batches are spread, so that a control plane that shares
-	// the node's CPUs does not store them all in one burst.
-	sendSpread = 3 * time.Second
 	// maxCounts bounds the counts of an Outbox.
 	maxCounts = 1 << 20
 	// partitions is the number of ranges of consumer IDs that get their own batches once there are many
 	// counts. A batch then changes only a part of the ledger's pages.
-	partitions  = 16
+	partitions = 16
+	// maxSources is the number of sources that a process uses once there are many counts. The ledger remembers only
+	// the highest sequence number of a source, so each source can have one batch in flight.
+	maxSources  = 16
 	batchSuffix = ".batch"
 )
-
-// Send returns nil once the control plane has stored a batch. It must not keep the batch.
-type Send func(context.Context, *Batch) error
 
 // Outbox queues a Meter's counts, with a file for each batch. A request never moves to another batch, so
 // not even an outdated or copied file can count it twice.
@@ -44,8 +42,11 @@ type Outbox struct {
 	dir   string
 	log   hclog.Logger
 
+	requests atomic.Uint64 // in the queue
+	stopping atomic.Bool   // no requests are served, so work needs no pauses
+
 	mu       sync.Mutex
-	source   string
+	sources  [maxSources]string
 	sequence uint64
 	queue    []*Batch
 	tails    [partitions]*Batch // the batches that take new counts
@@ -64,7 +65,11 @@ type place struct {
 
 // OpenOutbox loads the batches that earlier processes left in dir. It logs and drops damaged ones.
 func OpenOutbox(meter *Meter, dir string, log hclog.Logger) *Outbox {
-	o := &Outbox{meter: meter, dir: dir, log: log, source: rand.Text(), seed: maphash.MakeSeed(), index: map[uint64]place{}}
+	o := &Outbox{meter: meter, dir: dir, log: log, seed: maphash.MakeSeed(), index: map[uint64]place{}}
+	for i := range o.sources {
+		o.sources[i] = rand.Text()
+	}
+
 	files, err := os.ReadDir(dir) // sorted, and so in the order of each source's sequence
 	if err != nil && !os.IsNotExist(err) {
 		log.Warn("usage counts could not be restored", "error", err)
@@ -86,6 +91,7 @@ func OpenOutbox(meter *Meter, dir string, log hclog.Logger) *Outbox {
 
 		o.queue = append(o.queue, b)
 		o.size += b.len()
+		o.requests.Add(b.total())
 	}
 
 	return o
@@ -93,10 +99,12 @@ func OpenOutbox(meter *Meter, dir string, log hclog.Logger) *Outbox {
 
 // Run saves and delivers counts until ctx is done, and then saves them once more.
 func (o *Outbox) Run(ctx context.Context, send Send) {
+	context.AfterFunc(ctx, func() { o.stopping.Store(true) })
+
 	var work sync.WaitGroup
 	work.Go(func() { repeat(ctx, saveInterval, o.save) })
 	repeat(ctx, sendInterval, func() {
-		if err := o.deliver(ctx, send, sendSpread); err != nil {
+		if err := o.deliver(ctx, send, gently); err != nil {
 			o.log.Debug("usage counts will be sent later", "error", err)
 		}
 	})
@@ -105,18 +113,27 @@ func (o *Outbox) Run(ctx context.Context, send Send) {
 }
 
 // Flush delivers the saved counts at once, up to the first failure. Call it only after Run has returned.
-func (o *Outbox) Flush(ctx context.Context, send Send) error { return o.deliver(ctx, send, 0) }
+func (o *Outbox) Flush(ctx context.Context, send Send) error {
+	o.stopping.Store(true)
+	return o.deliver(ctx, send, atOnce)
+}
 
-// Undelivered returns the number of requests in the saved counts.
-func (o *Outbox) Undelivered() (requests uint64) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, b := range o.queue {
-		for _, n := range b.Requests {
-			requests += n
+// Undelivered returns the number of requests in the saved counts. It takes no lock.
+func (o *Outbox) Undelivered() uint64 { return o.requests.Load() }
+
+// paced is percpu.Paced while the node serves requests, and makes no pauses afterwards.
+func (o *Outbox) paced(n int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		var pacer percpu.Pacer
+		for i := range n {
+			if !o.stopping.Load() {
+				pacer.Pause()
+			}
+			if !yield(i) {
+				return
+			}
 		}
 	}
-	return requests
 }
 
 // repeat calls fn at an interval, until ctx is done. It pauses even after a slow call, so that saving to a
@@ -136,7 +153,7 @@ func (o *Outbox) save() {
 	defer o.mu.Unlock()
 	for i := range o.meter.shards {
 		o.spare = o.meter.shards[i].swap(o.spare)
-		for j := range percpu.Paced(len(o.spare)) {
+		for j := range o.paced(len(o.spare)) {
 			o.addLocked(&o.spare[j])
 		}
 	}
@@ -151,7 +168,7 @@ func (o *Outbox) save() {
 }
 
 func (o *Outbox) writeLocked() error {
-	for i := range percpu.Paced(len(o.queue)) {
+	for i := range o.paced(len(o.queue)) {
 		b := o.queue[i]
 		if !b.unsaved {
 			continue
@@ -183,9 +200,7 @@ func (o *Outbox) addLocked(e *entry) {
 	switch {
 	case ok && *at.batch.idsOf(at.index) == key: // the same IDs and hash imply the same day
 	case o.size >= maxCounts:
-		for _, n := range e.requests {
-			o.meter.lost.Add(uint64(n))
-		}
+		o.meter.lost.Add(e.total())
 		return
 	default:
 		at.batch = o.tailLocked(&key)
@@ -195,67 +210,36 @@ func (o *Outbox) addLocked(e *entry) {
 	}
 
 	at.batch.addTo(at.index, e)
+	o.requests.Add(e.total())
 }
 
 // tailLocked returns an open batch that has room for a new count.
 func (o *Outbox) tailLocked(key *ids) *Batch {
 	partition := 0
-	if o.size+len(o.spare) > 2*batchSize {
+	hasManyCounts := o.size+len(o.spare) > 2*batchSize
+	if hasManyCounts {
 		partition = int(key[uuidSize]) * partitions / 256
 	}
 	if b := o.tails[partition]; b != nil && b.len() < batchSize {
 		return b
 	}
+
+	source := o.sources[0] // the ledger remembers each source for months
+	if hasManyCounts {
+		source = o.idlestSourceLocked()
+	}
 	o.sequence++
-	b := newBatch(o.source, o.sequence)
+	b := newBatch(source, o.sequence)
 	o.queue = append(o.queue, b)
 	o.tails[partition] = b
 	return b
 }
 
-// deliver sends the queued batches in order and evenly over the given time, up to the first failure.
-func (o *Outbox) deliver(ctx context.Context, send Send, spread time.Duration) error {
-	o.mu.Lock()
-	batches := slices.Clone(o.queue)
-	o.mu.Unlock()
-	began := time.Now()
-	for i, b := range batches {
-		delay := spread * time.Duration(i) / time.Duration(max(len(batches), partitions))
-		if !retry.Sleep(ctx, delay-time.Since(began)) {
-			return ctx.Err()
-		}
-		o.seal(b)
-		if err := send(ctx, b); err != nil {
-			return err
-		}
-		o.dropFirst()
+// idlestSourceLocked returns the first of the sources with the fewest queued batches.
+func (o *Outbox) idlestSourceLocked() string {
+	queued := map[string]int{}
+	for _, b := range o.queue {
+		queued[b.Source]++
 	}
-	return nil
-}
-
-func (o *Outbox) seal(b *Batch) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if !b.open {
-		return
-	}
-	b.open = false
-	if i := slices.Index(o.tails[:], b); i >= 0 {
-		o.tails[i] = nil
-	}
-	for i := range percpu.Paced(b.len()) {
-		delete(o.index, o.hash(b.idsOf(i), b.LastUsed[i]))
-	}
-	if len(o.index) == 0 {
-		o.index = map[uint64]place{} // free the memory that the map took during an outage
-	}
-}
-
-func (o *Outbox) dropFirst() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	_ = atomicfile.Remove(o.path(o.queue[0])) // a file that stays is sent again, and ignored
-	o.size -= o.queue[0].len()
-	delivered.Put(o.queue[0])
-	o.queue = slices.Delete(o.queue, 0, 1)
+	return slices.MinFunc(o.sources[:], func(a, b string) int { return queued[a] - queued[b] })
 }

@@ -19,11 +19,14 @@ func testID(n int) string { return fmt.Sprintf("%02x000000-0000-0000-0000-%012d"
 
 // ledger plays the control plane.
 type ledger struct {
+	mu        sync.Mutex
 	sequences map[string]uint64
 	total     uint64
 }
 
 func (l *ledger) send(_ context.Context, b *Batch) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if b.Sequence > l.sequences[b.Source] {
 		l.sequences[b.Source] = b.Sequence
 		for i := range b.len() {
@@ -55,11 +58,11 @@ func TestSavedRequestsArriveExactlyOnce(t *testing.T) {
 				o = openTestOutbox(o.dir)
 				unsaved = 0
 			case 1:
-				_ = o.deliver(t.Context(), l.send, 0)
+				_ = o.deliver(t.Context(), l.send, atOnce)
 			case 2:
-				_ = o.deliver(t.Context(), func(context.Context, *Batch) error { return lost }, 0)
+				_ = o.deliver(t.Context(), func(context.Context, *Batch) error { return lost }, atOnce)
 			case 3: // only the response is lost
-				_ = o.deliver(t.Context(), func(ctx context.Context, b *Batch) error { return errors.Join(l.send(ctx, b), lost) }, 0)
+				_ = o.deliver(t.Context(), func(ctx context.Context, b *Batch) error { return errors.Join(l.send(ctx, b), lost) }, atOnce)
 			default:
 				o.save()
 				saved += unsaved
@@ -67,7 +70,7 @@ func TestSavedRequestsArriveExactlyOnce(t *testing.T) {
 			}
 		}
 
-		_ = o.deliver(t.Context(), l.send, 0)
+		_ = o.deliver(t.Context(), l.send, atOnce)
 		if files, _ := os.ReadDir(o.dir); l.total != saved || len(files)+o.size+len(o.index) != 0 {
 			t.Errorf("seed %d: %d of %d requests arrived; %d files and %d counts remain", seed, l.total, saved, len(files), o.size)
 		}
@@ -193,6 +196,7 @@ func TestCountsOfManyConsumersArriveWithin15Seconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const seconds, perSecond, storing = 10, 10_000, 100 * time.Millisecond
 		o := openTestOutbox(t.TempDir())
+		var mu sync.Mutex
 		var arrived, longest int64
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -200,6 +204,8 @@ func TestCountsOfManyConsumersArriveWithin15Seconds(t *testing.T) {
 		work.Go(func() {
 			o.Run(ctx, func(_ context.Context, b *Batch) error {
 				time.Sleep(storing)
+				mu.Lock()
+				defer mu.Unlock()
 				for _, used := range b.LastUsed {
 					arrived++
 					longest = max(longest, time.Now().Unix()-used)
