@@ -4,6 +4,7 @@
 package relay
 
 import (
+	"bytes"
 	"errors"
 	"net"
 	"sync"
@@ -24,7 +25,7 @@ const (
 	Trickle
 	// Refuse closes existing connections, and closes new ones immediately.
 	Refuse
-	// Distant forwards what the target sends after Distance.
+	// Distant forwards what the target sends after Distance, at any rate. That makes Distance the round trip.
 	Distant
 )
 
@@ -196,7 +197,9 @@ func (r *Relay) state(p *connPair) (m Mode, changed <-chan struct{}, closed bool
 // pump forwards one direction of a connection. It checks the mode again after each read, so a mode set
 // during a blocked read applies to the data that the read returns.
 func (r *Relay) pump(p *connPair, to, from net.Conn, count *atomic.Int64, down bool) {
+	var delayed chan struct{} // closed once the delayed data is forwarded; nil without any
 	defer func() {
+		awaitDelayed(delayed)
 		_ = to.Close()
 		_ = from.Close()
 	}()
@@ -221,33 +224,66 @@ func (r *Relay) pump(p *connPair, to, from net.Conn, count *atomic.Int64, down b
 			return
 		}
 		if mode, _, _ := r.state(p); mode == Distant && down {
-			time.Sleep(time.Duration(r.distance.Load()))
+			data := bytes.Clone(into[:n])
+			delayed = r.delay(delayed, func() {
+				if err := r.write(p, to, data, count, down); err != nil {
+					_ = from.Close()
+				}
+			})
+			continue
 		}
 
-		for rest := into[:n]; len(rest) > 0; {
-			mode, changed, closed := r.state(p)
-			if closed {
-				return
-			}
-			if mode == Stall {
-				<-changed
-				continue
-			}
-
-			chunk := rest
-			if mode == Trickle && down {
-				chunk = rest[:1]
-			}
-			count.Add(int64(len(chunk)))
-			if _, err := to.Write(chunk); err != nil {
-				return
-			}
-			rest = rest[len(chunk):]
-			if mode == Trickle && down {
-				trickleDelay(changed)
-			}
+		awaitDelayed(delayed)
+		if err := r.write(p, to, into[:n], count, down); err != nil {
+			return
 		}
 	}
+}
+
+// delay calls forward after the distance, but not before earlier is closed. It returns a channel that is closed
+// afterwards. The caller can keep reading, so the distance does not limit the throughput.
+func (r *Relay) delay(earlier chan struct{}, forward func()) chan struct{} {
+	done := make(chan struct{})
+	time.AfterFunc(time.Duration(r.distance.Load()), func() {
+		defer close(done)
+		awaitDelayed(earlier)
+		forward()
+	})
+	return done
+}
+
+func awaitDelayed(done chan struct{}) {
+	if done != nil {
+		<-done
+	}
+}
+
+// write forwards data as the connection's mode allows.
+func (r *Relay) write(p *connPair, to net.Conn, data []byte, count *atomic.Int64, down bool) error {
+	for len(data) > 0 {
+		mode, changed, closed := r.state(p)
+		if closed {
+			return net.ErrClosed
+		}
+		if mode == Stall {
+			<-changed
+			continue
+		}
+
+		chunk := data
+		if mode == Trickle && down {
+			chunk = data[:1]
+		}
+		count.Add(int64(len(chunk)))
+		if _, err := to.Write(chunk); err != nil {
+			return err
+		}
+		data = data[len(chunk):]
+		if mode == Trickle && down {
+			trickleDelay(changed)
+		}
+	}
+	return nil
 }
 
 // trickleDelay sleeps for a second, or until the mode changes.

@@ -112,3 +112,33 @@ func TestModes(t *testing.T) {
 		t.Errorf("a cut connection gave %v, want it closed", err)
 	}
 }
+
+func TestDistanceDoesNotLimitThroughput(t *testing.T) {
+	r, err := relay.New(startEcho(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = r.Close() }()
+	r.Set(relay.Distant)
+	c, err := net.Dial("tcp", r.Address())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = c.Close() }()
+
+	// One read of 32 KiB for each distance would take 50 seconds.
+	text := strings.Repeat("0123456789a", 1_500_000)
+	began := time.Now()
+	_ = c.SetDeadline(began.Add(10 * time.Second))
+	if got, err := roundTrip(c, text, 10*time.Second); got != text {
+		t.Fatalf("got %d bytes and %v, want the %d that were sent, in order", len(got), err, len(text))
+	}
+
+	began = time.Now()
+	if got, err := roundTrip(c, "x", testkit.Timeout); got != "x" {
+		t.Fatalf("got %q %v", got, err)
+	}
+	if took := time.Since(began); took < relay.Distance {
+		t.Errorf("a round trip took %v, want at least %v", took, relay.Distance)
+	}
+}
