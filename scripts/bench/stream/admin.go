@@ -101,9 +101,10 @@ func (s *adminStore) restart(ctx context.Context) error {
 
 // measureAdmin measures files, small jobs and a group on each store and with each number of customers.
 func (b *bench) measureAdmin(ctx context.Context) error {
-	for _, store := range b.o.stores {
+	sizes := orDefault(b.o.customers, 10_000, goalCustomers)
+	for _, store := range orDefault(b.o.stores, boltStore, postgresStore) {
 		costs := map[string][]time.Duration{}
-		for _, customers := range b.o.customers {
+		for _, customers := range sizes {
 			err := b.withAdminStore(ctx, store, customers, func(s *adminStore) error { return b.measureFullStore(ctx, s, costs) })
 			if err == nil {
 				err = b.withAdminStore(ctx, store, customers, func(s *adminStore) error { return b.measureFirstApply(ctx, s) })
@@ -114,7 +115,7 @@ func (b *bench) measureAdmin(ctx context.Context) error {
 		}
 
 		for _, job := range smallJobs {
-			b.addGrowth(job.name, "customers, "+store, b.o.customers, costs[job.name], "the control plane's median CPU time")
+			b.addGrowth(job.name, "customers, "+store, sizes, costs[job.name], "the control plane's median CPU time")
 		}
 	}
 	return nil

@@ -147,6 +147,11 @@ func (b *bench) runAll(ctx context.Context) error {
 			return err
 		}
 	}
+	if slices.Contains(b.o.only, countsPart) {
+		if err := b.measureCounts(ctx); err != nil {
+			return err
+		}
+	}
 	if err := b.measureAge(ctx); err != nil {
 		return err
 	}
@@ -197,7 +202,7 @@ func partNames() (out []string) {
 	for _, p := range benchmarkParts {
 		out = append(out, p.name)
 	}
-	return append(out, postgresPart, consumersPart, podsPart, adminPart, effectPart, editsPart, expiryPart, reconnectPart, sizingPart, kubernetesPart)
+	return append(out, postgresPart, consumersPart, podsPart, adminPart, effectPart, editsPart, expiryPart, reconnectPart, countsPart, sizingPart, kubernetesPart)
 }
 
 // runSize runs the selected parts with a configuration of the given number of routes.

@@ -24,6 +24,7 @@ type options struct {
 
 	customers []int
 	stores    []string
+	counts    countsOptions
 }
 
 func (o *options) setParts(list string) error {
@@ -58,6 +59,14 @@ func (o *options) setStore(name string) error {
 	return nil
 }
 
+// orDefault returns the values of a flag, or the defaults if it was not given.
+func orDefault[T any](values []T, defaults ...T) []T {
+	if values == nil {
+		return defaults
+	}
+	return values
+}
+
 func (o *options) wants(part string) bool { return len(o.only) == 0 || slices.Contains(o.only, part) }
 
 // parseOptions parses a command line and refuses what is invalid or would have no effect. Like flag.Parse,
@@ -74,8 +83,9 @@ func parseOptions(args []string) (o options, err error) {
 	flags.IntVar(&o.kubernetesRoutes, "kubernetes-routes", 5000, "how many HTTPRoutes the Kubernetes rows are measured with, at least 50")
 	flags.IntVar(&o.consumers, "consumers", activeKeys, "how many consumers a data plane's memory is measured with; the goals are for 1000000")
 	flags.IntVar(&o.pods, "pods", 1000, "how many data planes come and go in the part pods, which runs only on request")
-	flags.Func("customers", "numbers of customers in the part admin, separated by commas (default 10000,100000)", appendSizes(&o.customers))
-	flags.Func("store", "the store of the part admin: bbolt or postgres (default both)", o.setStore)
+	flags.Func("customers", "numbers of customers in the parts admin (default 10000,100000) and counts (default 200000)", appendSizes(&o.customers))
+	flags.Func("store", "bbolt or postgres, the store of the parts admin (default both) and counts (default bbolt)", o.setStore)
+	o.counts.define(flags)
 
 	_ = flags.Parse(args)
 	if flags.NArg() > 0 {
@@ -84,7 +94,7 @@ func parseOptions(args []string) (o options, err error) {
 
 	problems := []error{
 		atLeast("seconds", o.seconds, 1), atLeast("nodes", o.nodes, 1), atLeast("consumers", o.consumers, 1), atLeast("pods", o.pods, livePods),
-		atLeast("postgres-routes", o.postgresRoutes, 100), atLeast("kubernetes-routes", o.kubernetesRoutes, fewRoutes),
+		atLeast("postgres-routes", o.postgresRoutes, 100), atLeast("kubernetes-routes", o.kubernetesRoutes, fewRoutes), o.counts.check(),
 	}
 
 	var sized []string
@@ -95,22 +105,20 @@ func parseOptions(args []string) (o options, err error) {
 		"routes": sized, "nodes": {"latency", "fleet"}, "postgres-routes": {postgresPart}, "kubernetes-routes": {kubernetesPart},
 		"consumers": {consumersPart},
 	}
-	requestedPartOfFlag := map[string]string{"pods": podsPart, "customers": adminPart, "store": adminPart}
+	requestedPartsOfFlag := map[string][]string{
+		"pods": {podsPart}, "customers": {adminPart, countsPart}, "store": {adminPart, countsPart},
+		"cases": {countsPart}, "distances": {countsPart}, "rate": {countsPart}, "length": {countsPart}, "outage": {countsPart}, "window": {countsPart},
+	}
+	isRequested := func(part string) bool { return slices.Contains(o.only, part) }
 	flags.Visit(func(f *flag.Flag) {
-		if part := requestedPartOfFlag[f.Name]; part != "" && !slices.Contains(o.only, part) {
-			problems = append(problems, fmt.Errorf("-%s: needs -only %s", f.Name, part))
+		if parts := requestedPartsOfFlag[f.Name]; parts != nil && !slices.ContainsFunc(parts, isRequested) {
+			problems = append(problems, fmt.Errorf("-%s: needs -only %s", f.Name, strings.Join(parts, " or ")))
 		}
 		if parts := partsOfFlag[f.Name]; parts != nil && !slices.ContainsFunc(parts, o.wants) {
 			problems = append(problems, fmt.Errorf("-%s: applies only to the parts %s", f.Name, strings.Join(parts, ", ")))
 		}
 	})
 
-	if o.stores == nil {
-		o.stores = []string{boltStore, postgresStore}
-	}
-	if o.customers == nil {
-		o.customers = []int{10_000, goalCustomers}
-	}
 	slices.Sort(o.customers)
 
 	if o.routes == nil {

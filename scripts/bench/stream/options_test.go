@@ -14,6 +14,10 @@ func TestOptions(t *testing.T) {
 		"-only postgres -postgres-routes 100":    "",
 		"-only kubernetes -kubernetes-routes 50": "",
 
+		"-only counts -customers 20000 -store postgres -cases kill -distances 0,300 -window minute": "",
+
+		"-only counts -window day":  "-window: expected",
+		"-only admin -rate 1000":    "-rate: needs -only counts",
 		"-only size -routes 1000":   "size needs a number above 1000",
 		"-only memory -routes 2000": "memory needs two numbers",
 		"-only fleet -routes 2000":  "fleet needs 1000",
