@@ -29,8 +29,22 @@ func (n *Node) Counts() (nodes int, counts []Count) {
 // its own. It continues that node's shares, and never reports its usage.
 func (n *Node) Inherit(nodes int, counts []Count) {
 	n.RaiseCount(nodes)
+
+	byTable := map[string]map[string]Count{}
 	for _, c := range counts {
-		if !n.file.has(c.Table, c.Counter, c.Window) {
+		if byTable[c.Table] == nil {
+			byTable[c.Table] = map[string]Count{}
+		}
+		byTable[c.Table][c.Counter] = c
+	}
+
+	for table, inherited := range byTable {
+		for own := range n.file.saved(table) {
+			if inherited[own.name].Window == own.window {
+				delete(inherited, own.name)
+			}
+		}
+		for _, c := range inherited {
 			n.file.put(record{table: c.Table, name: c.Counter, window: c.Window, limit: c.Limit, taken: c.Taken, overdraft: c.Overdraft})
 		}
 	}

@@ -32,6 +32,8 @@ type record struct {
 	taken, overdraft, unsent uint64
 }
 
+func (r *record) isEmpty() bool { return r.taken == 0 && r.overdraft == 0 }
+
 // appendTo appends the record's numbers, and its names with a zero byte between them.
 func (r *record) appendTo(b []byte) []byte {
 	for _, n := range [...]uint64{uint64(r.window.Start), uint64(r.window.End), r.limit, r.taken, r.overdraft, r.unsent} {
@@ -86,20 +88,39 @@ func newCipher(key []byte) (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(block)
 }
 
-// The first byte of a record's payload tells whether the rest is encrypted.
+// The first byte of the payload of a record or a chunk tells whether the rest is encrypted.
 const plainRecord, sealedRecord = 'p', 's'
 
-// decodeRecord reads a payload with the first cipher that fits. A nil cipher reads plaintext.
-func decodeRecord(payload []byte, ciphers []cipher.AEAD) (record, bool) {
+// seal appends the payload for plain to b. A nil cipher writes plaintext.
+func seal(b, plain []byte, aead cipher.AEAD) []byte {
+	if aead == nil {
+		return append(append(b, plainRecord), plain...)
+	}
+	return aead.Seal(append(b, sealedRecord), nil, plain, nil)
+}
+
+// unseal reads a payload with the first cipher that fits. A nil cipher reads plaintext.
+func unseal(payload []byte, ciphers []cipher.AEAD) (plain []byte, ok bool) {
+	if len(payload) == 0 {
+		return nil, false
+	}
 	for _, aead := range ciphers {
 		if aead == nil && payload[0] == plainRecord {
-			return parseRecord(payload[1:])
+			return payload[1:], true
 		}
 		if aead != nil && payload[0] == sealedRecord {
 			if plain, err := aead.Open(nil, nil, payload[1:], nil); err == nil {
-				return parseRecord(plain)
+				return plain, true
 			}
 		}
 	}
-	return record{}, false
+	return nil, false
+}
+
+func decodeRecord(payload []byte, ciphers []cipher.AEAD) (record, bool) {
+	plain, ok := unseal(payload, ciphers)
+	if !ok {
+		return record{}, false
+	}
+	return parseRecord(plain)
 }

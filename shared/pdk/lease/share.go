@@ -93,3 +93,17 @@ func (c *Counter) restore(r record) {
 		c.listLocked()
 	}
 }
+
+// park saves the counters of a table that has stopped, including those for which the file had no slot.
+func (t *Table) park() {
+	t.node.file.park(t.id, func(yield func(record) bool) {
+		for c := range t.all() {
+			c.mu.Lock()
+			r := c.recordLocked()
+			c.mu.Unlock()
+			if r.window.durable() && !yield(r) {
+				return
+			}
+		}
+	})
+}

@@ -20,7 +20,7 @@ import (
 const (
 	// durableSeconds is the length from which a window is saved.
 	durableSeconds = 10
-	// maxRecords bounds the file.
+	// maxRecords bounds the number of slots.
 	maxRecords = 1 << 16
 	// sweepInterval is the time between two searches for the records of ended windows.
 	sweepInterval = 5 * time.Second
@@ -30,11 +30,14 @@ const (
 
 // stateFile keeps a node's counters in a file of fixed-size slots. The first holds the version and the
 // number of nodes. A record is overwritten in place, which needs neither compaction nor free disk space.
+// The slots survive a crash. The records that have none survive an orderly stop, in the overflow.
 // A nil stateFile saves nothing.
 type stateFile struct {
 	path    string
 	ciphers []cipher.AEAD // the first one writes
 	log     hclog.Logger
+
+	overflow *overflow
 
 	// mu is never held during I/O.
 	mu           sync.Mutex
@@ -66,7 +69,12 @@ type entry struct {
 }
 
 func openStateFile(o NodeOptions) (*stateFile, error) {
-	f := &stateFile{path: o.Path, log: o.Logger, tables: map[string]map[string]*entry{}}
+	overflow, err := newOverflow()
+	if err != nil {
+		return nil, fmt.Errorf("compress %s: %w", o.Path, err)
+	}
+
+	f := &stateFile{path: o.Path, log: o.Logger, overflow: overflow, tables: map[string]map[string]*entry{}}
 	for _, key := range append([][]byte{o.Key}, o.PreviousKeys...) {
 		aead, err := newCipher(key)
 		if err != nil {
@@ -76,11 +84,14 @@ func openStateFile(o NodeOptions) (*stateFile, error) {
 	}
 
 	if err := f.load(); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		f.log.Warn("some rate limit counts could not be restored", "path", f.path, "error", err)
+		f.warnOfLoss(err)
 		f.nodesChanged = true // so that the flush removes what is unreadable, which may be plaintext
 	}
 
-	f.flush() // rewrites the records with the current key
+	f.flush() // rewrites the records with the current key, and cuts off the overflow
+	if f.file == nil {
+		f.overflow.markOnDisk()
+	}
 	if f.failing {
 		// A report could not be noted in the file, so every restart would repeat it.
 		for _, entries := range f.tables {
@@ -92,7 +103,11 @@ func openStateFile(o NodeOptions) (*stateFile, error) {
 	return f, nil
 }
 
-// recordsOf returns a table's records.
+func (f *stateFile) warnOfLoss(err error) {
+	f.log.Warn("some rate limit counts could not be restored", "path", f.path, "error", err)
+}
+
+// recordsOf returns a table's records that have a slot.
 func (f *stateFile) recordsOf(table string) (records []record) {
 	if f == nil {
 		return nil
@@ -105,17 +120,6 @@ func (f *stateFile) recordsOf(table string) (records []record) {
 	return records
 }
 
-// has reports whether there is a record of a counter in a window.
-func (f *stateFile) has(table, name string, w Window) bool {
-	if f == nil {
-		return false
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	e := f.tables[table][name]
-	return e != nil && e.window == w
-}
-
 func (f *stateFile) putNodes(nodes int) {
 	if f == nil {
 		return
@@ -126,26 +130,28 @@ func (f *stateFile) putNodes(nodes int) {
 	f.nodes = nodes
 }
 
-// room returns the record's priority: it is kept only while the file has fewer other records than that. Usage
+// room returns the record's priority: it gets a slot only while the file has fewer other records than that. Usage
 // that the control plane does not know comes first, and then the counters that are closer to their limit.
 func (r *record) room() int {
+	taken, limit := r.usage()
 	switch {
-	case len(r.table)+len(r.name) > maxNames:
+	case r.isEmpty(), len(r.table)+len(r.name) > maxNames:
 		return 0
 	case r.overdraft > 0:
 		return maxRecords
-	case r.taken == 0:
-		return 0
-	case r.taken >= r.limit/10:
+	case taken >= limit*0.9:
+		return maxRecords * 3 / 4
+	case taken >= limit/10:
 		return maxRecords / 2
 	}
 	return maxRecords / 16
 }
 
-// put replaces a counter's record, or removes it if there is no room for it. It does no I/O.
-func (f *stateFile) put(r record) {
+// put replaces a counter's record, or removes it if there is no room for it. A record keeps its slot unless its
+// priority falls. put does no I/O.
+func (f *stateFile) put(r record) (hasSlot bool) {
 	if f == nil {
-		return
+		return false
 	}
 
 	f.mu.Lock()
@@ -157,11 +163,13 @@ func (f *stateFile) put(r record) {
 		others--
 	}
 
-	if others >= r.room() {
+	room := r.room()
+	keepsSlot := e != nil && room >= e.room()
+	if others >= room && !keepsSlot {
 		if e != nil {
 			f.removeLocked(e)
 		}
-		return
+		return false
 	}
 
 	if e == nil {
@@ -173,6 +181,7 @@ func (f *stateFile) put(r record) {
 		f.firstEnd = min(f.firstEnd, r.window.End)
 		f.markLocked(e)
 	}
+	return true
 }
 
 func (f *stateFile) allocateLocked() (slot int) {
@@ -224,6 +233,7 @@ func (f *stateFile) run(ctx context.Context) {
 			f.flushPaced()
 		case now := <-sweeps.C:
 			f.sweep(now.Unix())
+			f.overflow.prune(now)
 		}
 	}
 }

@@ -40,8 +40,14 @@ func (f *stateFile) load() error {
 	f.nodes = int(binary.BigEndian.Uint32(nodes))
 
 	skipped := 0
-	for f.slots < maxRecords {
-		if _, err = io.ReadFull(in, f.slot[:]); err != nil {
+	for {
+		_, err = io.ReadFull(in, f.slot[:])
+		if err == nil && startsOverflow(f.slot[:]) {
+			f.nodesChanged = true // so that the flush opens the file
+			err = f.loadOverflow(in)
+			break
+		}
+		if err != nil || f.slots == maxRecords {
 			break
 		}
 		f.slots++
@@ -145,7 +151,7 @@ func (f *stateFile) writeChanges(limit int, write func(*os.File, []atomicfile.Bl
 	f.failures++
 	if !f.failing {
 		f.failing = true
-		f.log.Warn("a restart during a control plane outage would lose rate limit counts", "error", err)
+		f.log.Warn("a restart would lose rate limit counts", "error", err)
 	}
 }
 
@@ -198,17 +204,18 @@ func (f *stateFile) encode(r *record) []byte {
 	if *r == (record{}) {
 		return nil
 	}
-	aead := f.ciphers[0]
-	if aead == nil {
-		return r.appendTo(append(f.frame[:0], plainRecord))
-	}
-	return aead.Seal(append(f.frame[:0], sealedRecord), nil, r.appendTo(f.plain[:0]), nil)
+	return seal(f.frame[:0], r.appendTo(f.plain[:0]), f.ciphers[0])
 }
 
+// close writes the remaining changes and the overflow. A full or read-only disk causes only a warning.
 func (f *stateFile) close() error {
 	f.flush()
 	f.writing.Lock()
 	defer f.writing.Unlock()
+
+	if err := f.writeOverflow(); err != nil {
+		f.log.Warn("some rate limit counts could not be saved", "path", f.path, "error", err)
+	}
 	if f.file == nil {
 		return nil
 	}
