@@ -7,7 +7,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk/lease"
 )
 
-// openLeases loads the saved state of the cluster counters. It returns nil in a sandbox.
+// openLeases loads the saved rate limit counts. It returns nil in a sandbox.
 func (d *DataPlane) openLeases() (*lease.Node, error) {
 	if d.sandbox != nil {
 		return nil, nil

@@ -2,11 +2,13 @@ package e2e
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk/redis/redistest"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
@@ -101,6 +103,22 @@ func (l *lifetimes) awaitSaved() {
 	}
 }
 
+// awaitLocalSaved waits for two sweeps of the node's local counters, of which the second began after all earlier requests.
+func (l *lifetimes) awaitLocalSaved() {
+	for range 2 {
+		marker := fmt.Sprint(time.Now().UnixNano())
+		l.node.get("/local", headers{"X-Key", marker})
+		digest := sha256.Sum256([]byte("2:" + marker))
+		eventually(l.t, 10*time.Second+waitTimeout, func() error {
+			saved, _ := os.ReadFile(filepath.Join(l.node.prefix, "leases.state"))
+			if !bytes.Contains(saved, digest[:16]) {
+				return fmt.Errorf("the node has not saved the count of %s", marker)
+			}
+			return nil
+		})
+	}
+}
+
 func (l *lifetimes) events() map[string]func() {
 	steps := func(list ...func()) func() {
 		return func() {
@@ -123,9 +141,9 @@ func (l *lifetimes) events() map[string]func() {
 			}
 		},
 		"Node restart":          steps(l.node.stop, l.node.start),
-		"Node crash":            steps(l.node.kill, l.node.start),
+		"Node crash":            steps(l.awaitLocalSaved, l.node.kill, l.node.start),
 		"Both restart":          steps(l.node.stop, l.control.stop, startControl, l.node.start),
-		"Both crash":            steps(l.awaitSaved, l.control.kill, l.node.kill, startControl, l.node.start),
+		"Both crash":            steps(l.awaitLocalSaved, l.awaitSaved, l.control.kill, l.node.kill, startControl, l.node.start),
 		"Control plane restart": steps(l.control.stop, startControl),
 		"Control plane crash":   steps(l.control.kill, startControl),
 	}
@@ -140,7 +158,10 @@ func (l *lifetimes) probes(server *redistest.Server) map[string]stateProbe {
 	l.must("POST", "/consumers", form("username", "bob"), 201)
 	l.must("POST", "/consumers/bob/key-auth", form("key", "bobkey"), 201)
 	return map[string]stateProbe{
-		"`local` counters":   l.counter(l.plugin("local", "rate-limiting", limit("local"))),
+		"`local` counters of an hour or more": l.counter(l.plugin("local", "rate-limiting", limit("local"))),
+		"Shorter `local` counters": l.counter(l.plugin("short", "rate-limiting-advanced", object{
+			"namespace": "short", "limit": []int{100}, "window_size": []int{3599}, "identifier": "header", "header_name": "X-Key",
+		})),
 		"`cluster` counters": l.counter(l.plugin("cluster", "rate-limiting", limit("cluster"))),
 		"`redis` counters":   l.counter(l.plugin("redis", "rate-limiting", limit("redis"))),
 		"`cluster` counters of an advanced limiter without `namespace`": l.counter(l.plugin("advanced", "rate-limiting-advanced", object{

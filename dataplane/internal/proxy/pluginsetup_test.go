@@ -65,8 +65,8 @@ func (g *secureGateway) start(t *testing.T, name string, s *plugintest.Setup) *r
 func (s *runningSetup) changes(g *secureGateway, scope string) []config.Change {
 	g.t.Helper()
 	changes := slices.Clone(s.entities)
-	for name, text := range s.configs {
-		changes = append(changes, g.put("plugins", g.next(), `"name":%q,"config":%s,%s`, name, text, scope))
+	for _, name := range slices.Sorted(maps.Keys(s.configs)) { // so that each run gives them the same IDs
+		changes = append(changes, g.put("plugins", g.next(), `"name":%q,"config":%s,%s`, name, s.configs[name], scope))
 	}
 	return changes
 }

@@ -184,7 +184,12 @@ func withMembers(t testing.TB, text string, members map[string]any) string {
 func newLeasingGateway(t *testing.T) *secureGateway {
 	t.Helper()
 	ledger := &leaseLedger{taken: map[string]map[string]uint64{}}
-	host := pluginhost.New(pluginhost.Options{Control: func(string) pdk.Control { return ledger }})
+	return newGatewayWithHost(t, pluginhost.New(pluginhost.Options{Control: func(string) pdk.Control { return ledger }}))
+}
+
+// newGatewayWithHost starts a gateway without TLS. It closes the host at the end of the test.
+func newGatewayWithHost(t *testing.T, host *pluginhost.Host) *secureGateway {
+	t.Helper()
 	t.Cleanup(func() { _ = host.Close() })
 	g := &secureGateway{arrivals: new(sync.Map), serial: new(atomic.Int32)}
 	options := plan.Options{Host: host, Plugin: func(name string) (*pdk.Plugin, bool) { return g.plugins.ByName(name), g.hasPlugin(name) }}

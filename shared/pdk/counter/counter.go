@@ -43,11 +43,13 @@ type Host interface {
 	CounterCapacity() *eviction.Capacity
 }
 
-// LeaseHost is the additional interface of a pdk.Env whose node keeps its leases across restarts.
+// LeaseHost is the additional interface of a pdk.Env whose node keeps its counts across restarts.
 type LeaseHost interface {
 	// NewLeases returns the plugin's table of cluster counters with the given name. It is called from
 	// the create function of pdk.Env.Shared.
 	NewLeases(name string, capacity *eviction.Capacity) *lease.Table
+	// LocalCounts returns the saved counts of the plugin's table of local counters with the given name, or nil.
+	LocalCounts(name string) *lease.LocalCounts
 }
 
 // Options configures Open.
@@ -135,7 +137,7 @@ func Open(env pdk.Env, o Options) Store {
 		name = workspace + scopeKey(env)
 	}
 	env.Every(sweepInterval, func(context.Context) { warnOfLostQuotas(env, capacity) })
-	return localStore{openTable(env, name, capacity)}
+	return localStore{openSavedTable(env, name, capacity)}
 }
 
 func warnOfLostQuotas(env pdk.Env, capacity *eviction.Capacity) {

@@ -18,6 +18,8 @@ type entry struct {
 	pendingSyncs atomic.Int32
 	// waiting is how many requests wait for Redis, and will count in the entry if it fails.
 	waiting atomic.Int32
+	// savedHash is the hash of the counts that a savedTable last passed to the node's file, or 0 for none.
+	savedHash atomic.Uint64
 
 	// mu must be held to add a windowPair, to reset a windowCounter for a new window, and to access
 	// pendingCounts.

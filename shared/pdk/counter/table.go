@@ -25,6 +25,8 @@ type table struct {
 	lastSweep atomic.Int64 // Unix time of the last sweep, divided by sweepInterval
 	// unsynced is set when an entry has synchronizations pending.
 	unsynced atomic.Bool
+	// hasRestored is set before the first request if the table began with saved counts.
+	hasRestored bool
 }
 
 type shard struct {
@@ -47,11 +49,12 @@ func newTable(capacity *eviction.Capacity) *table {
 
 // attachEntry finds or creates the entry for the key of u, and links each window of u to its counters.
 func (t *table) attachEntry(u *Usage) *entry {
-	hash := maphash.String(t.seed, u.key)
+	s, hash := t.shardOf(u.key)
 	now := u.at.Unix()
-	i, _ := bits.Mul64(hash, uint64(len(t.shards))) // picks the shard by the high bits of the hash; buckets use the low bits
-	s := &t.shards[i]
 	e := s.find(hash, u.key)
+	if e == nil && t.hasRestored {
+		e = t.adopt(u.key, now)
+	}
 	if e == nil {
 		e = s.insert(t.capacity, hash, u.key, now)
 	}
@@ -62,6 +65,13 @@ func (t *table) attachEntry(u *Usage) *entry {
 		e.attachWindow(&u.Windows[i])
 	}
 	return e
+}
+
+// shardOf picks the shard by the high bits of the key's hash. Buckets use the low bits.
+func (t *table) shardOf(key string) (s *shard, hash uint64) {
+	hash = maphash.String(t.seed, key)
+	i, _ := bits.Mul64(hash, uint64(len(t.shards)))
+	return &t.shards[i], hash
 }
 
 func (b buckets) head(hash uint64) *atomic.Pointer[bucketNode] { return &b[hash&uint64(len(b)-1)] }
@@ -91,14 +101,46 @@ func (s *shard) insert(capacity *eviction.Capacity, hash uint64, key string, now
 	if _, size := capacity.Shards(); s.n >= size {
 		keep, _ := eviction.Select(capacity, s.liveEntries(now), func(e *entry) eviction.Rank { return e.evictionRank(now) })
 		s.rebuildLocked(keep)
-	} else if b := s.buckets.Load(); b == nil || s.n >= len(*b) {
+	}
+	return s.addLocked(hash, key, now, nil)
+}
+
+// insertCounts is like insert for counts that the table has room for, even if this shard is full.
+func (s *shard) insertCounts(hash uint64, key string, now int64, pairs *windowPair) *entry {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e := s.find(hash, key); e != nil {
+		return e
+	}
+	return s.addLocked(hash, key, now, pairs)
+}
+
+func (s *shard) addLocked(hash uint64, key string, now int64, pairs *windowPair) *entry {
+	if b := s.buckets.Load(); b == nil || s.n >= len(*b) {
 		s.rebuildLocked(slices.Collect(s.all))
 	}
 	e := &entry{hash: hash, key: strings.Clone(key)}
 	e.lastUsed.Store(now)
+	e.pairs.Store(pairs)
 	s.buckets.Load().add(e)
 	s.n++
 	return e
+}
+
+// remove replaces the entry's chain with one that lacks it.
+func (s *shard) remove(e *entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	head := s.buckets.Load().head(e.hash)
+	var rest *bucketNode
+	for n := head.Load(); n != nil; n = n.next {
+		if n.entry == e {
+			s.n--
+		} else {
+			rest = &bucketNode{n.entry, rest}
+		}
+	}
+	head.Store(rest)
 }
 
 func (s *shard) rebuildLocked(entries []*entry) {
@@ -122,9 +164,10 @@ func (s *shard) all(yield func(*entry) bool) {
 }
 
 // isLive reports whether the entry has a count in an unexpired window. It is also true for an entry that was
-// used in the last second or waits for Redis, because a request may be about to count in it.
+// used in the last second or waits for Redis, because a request may be about to count in it. An entry
+// that was refunded to zero stays until its saved count is erased.
 func (e *entry) isLive(now int64) bool {
-	return e.lastUsed.Load() >= now-1 || e.waiting.Load() > 0 || e.evictionRank(now) != (eviction.Rank{})
+	return e.lastUsed.Load() >= now-1 || e.waiting.Load() > 0 || e.savedHash.Load() != 0 || e.evictionRank(now) != (eviction.Rank{})
 }
 
 func (s *shard) liveEntries(now int64) []*entry {
@@ -137,11 +180,11 @@ func (s *shard) liveEntries(now int64) []*entry {
 	return list
 }
 
-// sweep drops expired entries. Every config that shares the table calls it, but it runs only once per
-// sweepInterval.
-func (t *table) sweep(now int64) {
+// sweep drops expired entries, and reports whether it ran. Every config that shares the table calls it, but it runs
+// only once per sweepInterval.
+func (t *table) sweep(now int64) (ran bool) {
 	if interval := now / int64(sweepInterval/time.Second); t.lastSweep.Swap(interval) == interval {
-		return
+		return false
 	}
 	var pacer percpu.Pacer
 	for i := range t.shards {
@@ -152,6 +195,7 @@ func (t *table) sweep(now int64) {
 			s.mu.Unlock()
 		}
 	}
+	return true
 }
 
 func (s *shard) hasExpired(now int64, pacer *percpu.Pacer) bool {

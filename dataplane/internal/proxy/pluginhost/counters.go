@@ -38,6 +38,14 @@ func (e *Env) NewLeases(name string, capacity *eviction.Capacity) *lease.Table {
 	return e.host.options.Leases.NewPluginTable(e.plugin, name, e.Control(), capacity)
 }
 
+// LocalCounts implements counter.LeaseHost.
+func (e *Env) LocalCounts(name string) *lease.LocalCounts {
+	if e.host.options.Leases == nil {
+		return nil
+	}
+	return e.host.options.Leases.LocalCounts(e.plugin, name)
+}
+
 // CounterScope implements counter.Host.
 func (e *Env) CounterScope() (workspaceID, consumerGroupID string) {
 	return e.scope.WorkspaceID, e.scope.ConsumerGroupID

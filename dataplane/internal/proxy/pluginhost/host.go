@@ -52,7 +52,7 @@ type Options struct {
 	OwnFile func(path string) bool
 	// Control returns a plugin's client for the control plane. It may be nil.
 	Control func(plugin string) pdk.Control
-	// Leases keeps the state of cluster counters across restarts. It may be nil.
+	// Leases keeps cluster counters and local ones across restarts. It may be nil.
 	Leases *lease.Node
 	// LastQuotaReset returns the ID of a consumer's last quota reset, or "". It may be nil.
 	LastQuotaReset func(consumerID string) string

@@ -20,7 +20,7 @@ func ACLGroups(fields string) schema.Rule {
 
 // LocalQuota declares the risk of the value local in a field. The caller limits it to long windows.
 func LocalQuota(field string) schema.Rule {
-	return schema.Risk("Each node counts a quota of a month or more by itself, and starts from zero when it restarts.").If(field, "local")
+	return schema.Risk("Each node counts a quota of a month or more by itself, and a new node, such as a pod, starts from zero.").If(field, "local")
 }
 
 // ForgeableCounter declares the risk of counting by X-Forwarded-For. The space-separated fields choose what a limiter counts by.
