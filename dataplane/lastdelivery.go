@@ -17,7 +17,7 @@ const (
 	// deliveryPatience is how long a stopping node waits for its delivery to make progress. Delivery may outlast the
 	// grace period only by deliveryOvertime, because the node must still flush its logs before the supervisor kills it.
 	deliveryPatience = 5 * time.Second
-	deliveryOvertime = 1500 * time.Millisecond
+	deliveryOvertime = time.Second
 	deliveryPause    = 50 * time.Millisecond
 )
 

@@ -2,6 +2,7 @@ package counter
 
 import (
 	"math"
+	"slices"
 	"time"
 	"unsafe"
 
@@ -66,26 +67,68 @@ func (l *Limit) leaseUnits(amount float64) uint64 {
 	return uint64(min(max(0, math.Ceil(amount*l.scale-1e-6)), 1<<62))
 }
 
-func (s *clusterStore) readPrevious(u *Usage, w *Window) {
-	if w.sliding {
-		c, window := s.leaseCounter(u, w, 1)
-		since := time.Unix(min(u.at.Unix(), w.start+settleSeconds), 0)
-		w.previous = float64(c.CountNear(window, w.leaseUnits(w.Max), since)) / w.scale
+// readPrevious reads the previous counts of the sliding windows.
+func (s *clusterStore) readPrevious(u *Usage) {
+	since := func(w *Window) time.Time { return time.Unix(min(u.at.Unix(), w.start+settleSeconds), 0) }
+
+	var calls lease.Calls
+	for i := range u.Windows {
+		if w := &u.Windows[i]; w.sliding && len(u.Windows) > 1 {
+			c, window := s.leaseCounter(u, w, 1)
+			calls.Read(c, window, w.leaseUnits(w.Max), since(w))
+		}
 	}
+	calls.Wait()
+
+	for i := range u.Windows {
+		if w := &u.Windows[i]; w.sliding {
+			c, window := s.leaseCounter(u, w, 1)
+			w.previous = float64(c.CountNear(window, w.leaseUnits(w.Max), since(w))) / w.scale
+		}
+	}
+}
+
+// leasedWindow is the lease counter of a request's window, and the quota that the previous window leaves it.
+type leasedWindow struct {
+	counter *lease.Counter
+	window  lease.Window
+	quota   uint64
+}
+
+// prepare appends the counters of the request's windows to list. Several get their quota in one round trip.
+func (s *clusterStore) prepare(u *Usage, list []leasedWindow) []leasedWindow {
+	s.readPrevious(u)
+	for i := range u.Windows {
+		w := &u.Windows[i]
+		c, window := s.leaseCounter(u, w, 0)
+		list = append(list, leasedWindow{counter: c, window: window, quota: w.leaseUnits(w.threshold - w.previous*w.weight)})
+	}
+	if len(list) == 1 {
+		return list
+	}
+
+	var calls lease.Calls
+	for _, l := range slices.Backward(list) {
+		if likely := l.quota > 0 && calls.Want(l.counter, l.window, l.quota, uint64(u.cost())); !likely {
+			break
+		}
+	}
+	calls.Wait()
+	return list
 }
 
 func (s *clusterStore) Take(u *Usage) error {
 	denied := -1
 	cost := uint64(u.cost())
 	penalty := u.Penalty
+	leased := s.prepare(u, make([]leasedWindow, 0, 8)) // stays on the stack
 
 	for i := len(u.Windows) - 1; i >= 0; i-- {
 		w := &u.Windows[i]
-		s.readPrevious(u, w)
-		c, window := s.leaseCounter(u, w, 0)
+		c, window := leased[i].counter, leased[i].window
 		quota := uint64(0)
 		if denied < 0 {
-			quota = w.leaseUnits(w.threshold - w.previous*w.weight)
+			quota = leased[i].quota
 			if quota > 0 {
 				before, outcome := c.Acquire(window, quota, cost)
 				if outcome == lease.Admitted {
@@ -108,8 +151,7 @@ func (s *clusterStore) Take(u *Usage) error {
 	u.Denied = denied >= 0
 	if u.Denied && !penalty {
 		for i := denied + 1; i < len(u.Windows); i++ {
-			c, window := s.leaseCounter(u, &u.Windows[i], 0)
-			c.UndoN(window, cost)
+			leased[i].counter.UndoN(leased[i].window, cost)
 			u.Windows[i].current -= u.cost()
 		}
 	}
@@ -123,9 +165,9 @@ func (s *clusterStore) Read(u *Usage) error {
 		countOf = (*lease.Counter).CountNear
 	}
 
+	s.readPrevious(u)
 	for i := range u.Windows {
 		w := &u.Windows[i]
-		s.readPrevious(u, w)
 		c, window := s.leaseCounter(u, w, 0)
 		var credit, assumedCredit uint64
 		if s.anyAmount {
@@ -173,9 +215,9 @@ func (s *clusterStore) Add(u *Usage) {
 
 // peek reads the control plane's counts without prefetched quota, and reports whether it responded.
 func (s *clusterStore) peek(u *Usage) bool {
+	s.readPrevious(u)
 	for i := range u.Windows {
 		w := &u.Windows[i]
-		s.readPrevious(u, w)
 		c, window := s.leaseCounter(u, w, 0)
 		count, ok := c.Peek(window, w.leaseUnits(w.Max))
 		var credit uint64

@@ -22,13 +22,15 @@ func (h *outageHost) Control() pdk.Control { return &h.control }
 
 type outageControl struct {
 	pdk.Control
-	down atomic.Bool
+	down      atomic.Bool
+	roundTrip time.Duration
 }
 
 func (c *outageControl) Lease(ctx context.Context, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
 	if c.down.Load() {
 		return nil, pdk.ErrControlPlaneUnreachable
 	}
+	time.Sleep(c.roundTrip)
 	grants, err := c.Control.Lease(ctx, requests)
 	grants[0].Nodes = 3
 	return grants, err
@@ -86,6 +88,40 @@ func TestShareInOutage(t *testing.T) {
 					t.Errorf("admitted %d afterwards with a reset in %ds, want 40 and the rest of the window", admitted, reset)
 				}
 			})
+		})
+	}
+}
+
+// A sliding window needs a round trip for the previous count too.
+func TestWindowsShareTheirRoundTrips(t *testing.T) {
+	const roundTrip = 300 * time.Millisecond
+	for sliding, wantTrips := range map[bool]time.Duration{false: 1, true: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			host := &outageHost{testHost: newHosts(t, 1)[0]}
+			host.control.Control = host.testHost.Control()
+			host.control.roundTrip = roundTrip
+			s := Open(host, Options{Strategy: Cluster})
+			limits := []Limit{Every(600, 5, sliding), Every(3600, 3, sliding), Every(86400, 9, sliding)}
+			time.Sleep(5 * time.Second)
+
+			began := time.Now()
+			admitted := countAdmitted(s, "k", limits, began, 1, false)
+			if took := time.Since(began); took >= (wantTrips+1)*roundTrip {
+				t.Errorf("sliding %t: the first request took %v, want %d round trips", sliding, took, wantTrips)
+			}
+
+			admitted += countAdmitted(s, "k", limits, time.Now(), 6, false)
+			time.Sleep(5 * time.Second)
+			u := NewUsage(kindHeader+"k", limits, time.Now())
+			if err := s.Read(u); err != nil {
+				t.Fatal(err)
+			}
+			for _, w := range u.Windows {
+				if admitted != 3 || w.current != 3 {
+					t.Errorf("sliding %t: admitted %d, and window %s counts %v, want 3", sliding, admitted, w.Name, w.current)
+				}
+			}
+			time.Sleep(5 * time.Second)
 		})
 	}
 }

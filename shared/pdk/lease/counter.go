@@ -146,7 +146,6 @@ func (c *Counter) acquire(w Window, limit, n uint64) (before uint64, outcome Out
 		}
 
 		noLease := c.table.node.offline.Load() || c.failures != failures
-		refused := now.Before(c.exhaustedUntil) && limit <= max(c.exhaustedLimit, c.others+c.used) && n > c.held+c.returned
 		waited := now.Sub(began)
 		switch {
 		case noLease:
@@ -157,7 +156,7 @@ func (c *Counter) acquire(w Window, limit, n uint64) (before uint64, outcome Out
 			}
 			c.lastTake = now
 			return before, Admitted, true
-		case refused:
+		case c.isRefusedLocked(now, limit, n):
 			return limit, c.denyLocked(limit, n), false
 		case waited >= recallWait:
 			c.denyLocked(limit, n)
@@ -178,6 +177,11 @@ func (c *Counter) acquire(w Window, limit, n uint64) (before uint64, outcome Out
 		c.waiting -= n
 	}
 	return limit, c.denyLocked(limit, n), false
+}
+
+// isRefusedLocked reports whether the control plane has just refused what a request asks for.
+func (c *Counter) isRefusedLocked(now time.Time, limit, n uint64) bool {
+	return now.Before(c.exhaustedUntil) && limit <= max(c.exhaustedLimit, c.others+c.used) && n > c.held+c.returned
 }
 
 // denyLocked records that a request for n units is denied, and returns why. It gives back a grant that

@@ -99,7 +99,7 @@ func (n *Node) newTable(id, plugin string, s *sender, capacity *eviction.Capacit
 		shards:   make([]shard, count),
 		running:  make(chan struct{}, 1),
 	}
-	for _, r := range n.file.recordsOf(id) {
+	for r := range n.file.saved(id) {
 		t.Counter(r.name).restore(r)
 		if r.unsent > 0 {
 			n.markOffline() // a report that fails is not repeated after a restart, so a probe goes first

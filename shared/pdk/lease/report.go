@@ -9,10 +9,7 @@ import (
 
 // waitLocked queues a lease call and waits for a response, releasing c.mu meanwhile.
 func (c *Counter) waitLocked() (ok bool) {
-	if c.responded == nil {
-		c.responded = make(chan struct{})
-	}
-	responded := c.responded
+	responded := c.nextResponseLocked()
 	c.queueLocked()
 	c.waiters++
 	c.mu.Unlock()
@@ -20,6 +17,26 @@ func (c *Counter) waitLocked() (ok bool) {
 	c.mu.Lock()
 	c.waiters--
 	return ok
+}
+
+// nextResponseLocked returns a channel that is closed when the counter's current or next call ends.
+func (c *Counter) nextResponseLocked() <-chan struct{} {
+	if c.responded == nil {
+		c.responded = make(chan struct{})
+	}
+	return c.responded
+}
+
+// awaitCall waits for the end of a call that has begun.
+func (c *Counter) awaitCall() {
+	c.mu.Lock()
+	if !c.inFlight && !c.queued {
+		c.mu.Unlock()
+		return
+	}
+	responded := c.nextResponseLocked()
+	c.mu.Unlock()
+	c.table.sender.await(responded)
 }
 
 // queueLocked includes the counter in the next urgent call, which starts at once.
@@ -355,11 +372,11 @@ func (c *Counter) evict() bool {
 	return true
 }
 
-// isPending reports whether the counter is in a call, or will be.
+// isPending reports whether the call that settle has asked for is still to come, or to end.
 func (c *Counter) isPending() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.listed || c.isBusyLocked()
+	return (c.listed && c.inDoubt) || c.isBusyLocked()
 }
 
 func (c *Counter) isBusy() bool {

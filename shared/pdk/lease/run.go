@@ -35,6 +35,7 @@ func (t *Table) Run(ctx context.Context) {
 func (t *Table) serve(ctx context.Context) {
 	if wasActive := t.active.Swap(true); !wasActive {
 		t.node.addTable(t)
+		t.node.file.unpark(t.id)
 		for c := range t.all() {
 			c.resume()
 		}
@@ -57,18 +58,22 @@ func (t *Table) serve(ctx context.Context) {
 // stop reports the usage and returns the unused quota, unless Node.Flush has tried that for all tables.
 func (t *Table) stop() {
 	if !t.node.stopping.Load() && t.active.Load() {
-		t.settle()
+		if done := t.settle(); done {
+			t.settle() // quota that Undo gave back takes a second call
+		}
 	}
 	t.active.Store(false)
 	t.node.removeTable(t)
 	for c := range t.all() {
+		c.awaitCall() // its outcome tells what is unsent
 		c.detach()
 	}
+	t.park()
 }
 
 // settle has the counters report their usage and return their quota. It waits for as long as the control plane
 // confirms calls, and the table is not needed again.
-func (t *Table) settle() {
+func (t *Table) settle() (done bool) {
 	var pending []*Counter
 	for c := range t.all() {
 		if needsCall := c.settle(); needsCall {
@@ -88,14 +93,14 @@ func (t *Table) settle() {
 			pending = pending[1:]
 		}
 		if len(pending) == 0 || t.node.offline.Load() || t.runs.Load() > 0 {
-			return
+			return len(pending) == 0
 		}
 
 		select {
 		case <-confirmed:
 			patience.Reset(callTimeout)
 		case <-patience.C:
-			return
+			return false
 		}
 	}
 }

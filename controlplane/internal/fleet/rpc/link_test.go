@@ -48,7 +48,7 @@ func TestFrameFloodClosesTheConnection(t *testing.T) {
 		"anonymous settings": {p.joiner("").tls(), settings, 1 << 20},
 		"anonymous data":     {p.joiner("").tls(), data, 1 << 20},
 		"node pings":         {p.identity.Client(""), ping, 1 << 10},
-		"node data":          {p.identity.Client(""), data, 5 << 20},
+		"node data":          {p.identity.Client(""), data, 9 << 20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			flood := bytes.NewBufferString(http2.ClientPreface)
