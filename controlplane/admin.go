@@ -67,6 +67,7 @@ func (c *ControlPlane) runtimeChecks() problems.Options {
 	checks.Stateless = state.Stateless(c.s)
 	checks.StoreIdentity = c.hub.StoreIdentity
 	checks.QuotaEvictedAt = c.quotaEvictedAt
+	checks.UsageFailures = &c.usageFailures
 
 	if c.kongWatcher != nil {
 		checks.KongDifference = c.kongWatcher.Difference

@@ -39,6 +39,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/pgpool"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	"github.com/sluice-gateway/sluice/shared/accesslog"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/lifecycle"
@@ -95,9 +96,10 @@ type ControlPlane struct {
 	logs         *accesslog.Set
 	ui           http.Handler // serves admin_gui_listen; nil when that is off
 
-	cluster      *cluster.Cluster
-	coordination coordination
-	pool         *pgpool.Pool // the store's connections; nil without PostgreSQL
+	cluster       *cluster.Cluster
+	coordination  coordination
+	usageFailures usage.Failures
+	pool          *pgpool.Pool // the store's connections; nil without PostgreSQL
 	// ignoredStoreOptions describes the options of store_url that have no effect.
 	ignoredStoreOptions []string
 	kongWatcher         *kongdb.Watcher // nil without use_kong_database

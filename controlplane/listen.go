@@ -43,7 +43,7 @@ func (c *ControlPlane) listen(ctx context.Context) error {
 		TLS:                withInProcess(c.clusterTLS()),
 		Members:            c.members,
 		Audit:              c.audit,
-		Usage:              c.coordination.ledger.Usage,
+		Usage:              c.usageFailures.Watch(c.coordination.ledger.Usage),
 		QuotaResets:        c.quotaResets(),
 		Failures:           &c.handshakes,
 		DefaultWorkspaceID: schema.GetString(workspace, "id"),

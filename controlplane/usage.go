@@ -27,6 +27,7 @@ func (c *ControlPlane) exportLedger(ctx context.Context, fn func(*state.LedgerPa
 func (c *ControlPlane) usageOptions() usageapi.Options {
 	return usageapi.Options{
 		Ledger:    c.coordination.ledger.Usage,
+		Failures:  &c.usageFailures,
 		Retention: state.Retention(c.s),
 		Store:     c.store,
 		Resets:    c.quotaResets(),

@@ -100,6 +100,8 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 				switch name {
 				case "quotas", "sync-quota-resets":
 					return d.runQuotaCommand(ctx, name, arguments)
+				case "deliver-usage":
+					return d.collectUsage(ctx, arguments)
 				case "requests", "trace", "traced-requests":
 					return d.runRequestsCommand(name, arguments)
 				}
@@ -127,6 +129,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 			leases:       d.leases,
 			sharedRedis:  &d.sharedRedis,
 			countryFault: d.countryFault,
+			stuckUsage:   d.stuckUsage,
 		}).report,
 		Logger: d.log.Named("controlclient"),
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/controlclient"
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/counters"
+	"github.com/sluice-gateway/sluice/dataplane/internal/metering/usage"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/diagnose"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
@@ -57,6 +58,8 @@ type statusReporter struct {
 	tls func() []tlssource.Status
 	// countryFault is DataPlane.countryFault. It may be nil.
 	countryFault func() (fault string, stale bool)
+	// stuckUsage is DataPlane.stuckUsage. It may be nil.
+	stuckUsage func() *usage.Stuck
 	// noCountries means that geoip_database is not set.
 	noCountries bool
 	// cacheDir is the directory of the disk cache.
@@ -107,6 +110,11 @@ func (r *statusReporter) report(force bool) []byte {
 	if r.leases != nil {
 		if began := r.leases.OutageBegan(); !began.IsZero() {
 			fields["outage_shares_since"] = began.Unix()
+		}
+	}
+	if r.stuckUsage != nil {
+		if stuck := r.stuckUsage(); stuck != nil {
+			fields["stuck_usage"] = stuck
 		}
 	}
 	if r.sharedRedis != nil {

@@ -25,6 +25,26 @@ func (d *DataPlane) reportUsage(ctx context.Context) error {
 	return nil
 }
 
+// collectUsage runs "deliver-usage", which precedes an export.
+func (d *DataPlane) collectUsage(ctx context.Context, arguments json.RawMessage) (usage.Held, error) {
+	var s usage.Selection
+	if err := json.Unmarshal(arguments, &s); err != nil {
+		return usage.Held{}, fmt.Errorf("arguments of node deliver-usage: %w", err)
+	}
+	if d.outbox == nil {
+		return usage.Held{}, nil
+	}
+	return d.outbox.Collect(ctx, s), nil
+}
+
+// stuckUsage returns nil while deliveries succeed.
+func (d *DataPlane) stuckUsage() *usage.Stuck {
+	if d.outbox == nil {
+		return nil
+	}
+	return d.outbox.Stuck()
+}
+
 // runQuotaCommand runs "sync-quota-resets", or "quotas", which reads a consumer's quotas.
 func (d *DataPlane) runQuotaCommand(ctx context.Context, name string, arguments json.RawMessage) (any, error) {
 	if name == "sync-quota-resets" {

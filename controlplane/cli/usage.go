@@ -52,7 +52,7 @@ consumer's days, quotas and credentials.`,
 	if c.Bool("csv") && c.Bool("json") {
 		return command.UsageError("--csv cannot be used with --json")
 	}
-	usage := ops.Usage{Client: client, JSON: c.Bool("json"), Out: c.Stdout}
+	usage := ops.Usage{Client: client, JSON: c.Bool("json"), Out: c.Stdout, Warnings: c.Stderr}
 	if len(c.Args) > 0 {
 		return usage.Show(ctx, c.Args[0], c.Bool("reset"))
 	}

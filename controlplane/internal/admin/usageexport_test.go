@@ -37,6 +37,7 @@ func withUsage(t *testing.T, consumers ...uuid.UUID) func(*admin.Options) {
 		o.Usage.Ledger = ledger
 		o.Usage.Retention = usage.Retention{Days: usage.MaxDays, Months: usage.MaxMonths}
 		o.Usage.Store = o.Batches
+		o.Usage.Fleet = &fakeFleet{}
 		o.Usage.Logger = hclog.NewNullLogger()
 	}
 }

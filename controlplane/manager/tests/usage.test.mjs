@@ -135,6 +135,27 @@ describe('usage', { skip: !proxyURL && 'needs a data plane' }, () => {
     await t.close()
   })
 
+  test('stuck counts are shown, and their export is refused', async () => {
+    const t = await tab({ workspace })
+    const { page } = t
+    const cause = 'undelivered requests: 3; a data plane: the ledger cannot be written'
+    await page.route('**/usage?month=*', async (route) => {
+      const response = await route.fetch()
+      if (route.request().headers().accept === 'text/csv') {
+        return route.fulfill({ response, status: 503, json: { message: `the export would be incomplete: ${cause}` } })
+      }
+      return route.fulfill({ response, json: { ...await response.json(), incomplete: `usage may be incomplete: ${cause}` } })
+    })
+    const downloads = []
+    page.on('download', (file) => downloads.push(file))
+    await t.open('/usage')
+    await page.getByTestId('usage-incomplete').getByText(cause).waitFor()
+    await page.getByRole('button', { name: 'Export CSV' }).click()
+    await page.getByText(`the export would be incomplete: ${cause}`).waitFor()
+    assert.equal(downloads.length, 0)
+    await t.close()
+  })
+
   test('a quota names its consumer group, and is reset', async () => {
     const t = await tab({ workspace })
     const { page } = t

@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/settings"
@@ -64,6 +65,8 @@ type Options struct {
 	StoreIdentity func() store.Identity
 	// QuotaEvictedAt returns when the count of a long window was last evicted, or the zero time. It may be nil.
 	QuotaEvictedAt func() time.Time
+	// UsageFailures may be nil.
+	UsageFailures *usage.Failures
 	// OnFaults gets the faults of each background check, and must not block. It may be nil.
 	OnFaults func(Round)
 }

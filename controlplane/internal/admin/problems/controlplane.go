@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +34,9 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 		found = append(found, storeUnwritable.at(self, "it cannot write its store: %v", err))
 	} else { // heartbeats go through the store's database
 		found = mergeNodes(downControlPlanes(members))
+		if failure := c.o.UsageFailures.Earliest(); failure != nil {
+			found = append(found, ledgerProblem(self, failure.Err))
+		}
 	}
 	if c.o.StoreIdentity != nil {
 		found = append(found, lostStoreProblems(self, c.o.StoreIdentity(), members)...)
@@ -77,6 +81,14 @@ func (c *Checker) controlPlaneProblems(members []cluster.Member) (found []*Probl
 		found = append(found, kubernetesRejected.at(self, "it refuses %s", plural(k.Rejected, "Kubernetes object")))
 	}
 	return found
+}
+
+func ledgerProblem(self Entity, err error) *Problem {
+	p := storeUnwritable.at(self, "it cannot write its ledger, so data planes hold back their usage: %v", err)
+	if errors.Is(err, store.ErrDamaged) {
+		p.Fix = "Stop the control plane and restore a backup. Without one, remove usage.db."
+	}
+	return p
 }
 
 // lostStoreProblems reports a lost store. It also reports a new store if nodes that cannot connect claim to serve another.

@@ -57,6 +57,7 @@ func (a *api) show(c *rest.Call) (rest.Response, error) {
 	out := renderDays(daily)
 	out["consumer"] = pick(consumer, "id", "username", "custom_id")
 	out["credentials"] = credentials
+	out["incomplete"] = rest.OrNull(warnOfGaps(c, a.knownGaps(c, usage.Query{To: usage.Today()})))
 	limiters, unknown := a.readQuotas(c, id, credentialIDs)
 	out["quotas_unknown"] = rest.OrNull(unknown)
 	if out["quotas"], err = newPluginDescriber(c).renderQuotas(limiters); err != nil {

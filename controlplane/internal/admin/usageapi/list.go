@@ -81,6 +81,7 @@ func (a *api) page(ctx context.Context, c *rest.Call, q usage.Query, s selection
 		return rest.Response{}, err
 	}
 
+	body["incomplete"] = rest.OrNull(warnOfGaps(c, a.knownGaps(c, q)))
 	out := rest.Response{Status: http.StatusOK, Body: body}
 	if more {
 		offset := strconv.Itoa(q.Offset + q.Size)
@@ -116,8 +117,15 @@ func (a *api) export(ctx context.Context, c *rest.Call, q usage.Query) (rest.Res
 		return rest.Response{}, rest.NewError(http.StatusServiceUnavailable, "too many exports of usage are in progress")
 	}
 	context.AfterFunc(c.Ctx, release) //nolint:contextcheck // ctx ends with the handler; this is in case the body is never written
+	if err := a.collect(c, q); err != nil {
+		release()
+		return rest.Response{}, err
+	}
+
+	reading, cancel := context.WithTimeout(c.Ctx, ledgerTimeout)
+	defer cancel()
 	q.Size = 0
-	rows, err := a.readRows(ctx, q)
+	rows, err := a.readRows(reading, q) //nolint:contextcheck // the wait for the nodes may have used up ctx
 	if err != nil {
 		release()
 		return rest.Response{}, a.unavailable(err)

@@ -11,11 +11,13 @@ func Operations() openapi.Operations {
 	text := openapi.Nullable(openapi.String)
 	consumer := openapi.Like(schema.Object{"id": "", "username": nil, "custom_id": nil})
 	quota := quotaSchema()
+	incomplete := openapi.Nullable(openapi.Schema{"type": "string", "description": "Why the counts may be too low, if data planes cannot deliver theirs."})
 
 	row := openapi.Extend(openapi.Like(renderRequests(usage.Requests{})), openapi.Members{"consumer": consumer})
 	list := openapi.Extend(openapi.Page(row), openapi.Members{
 		"from":           openapi.String,
 		"to":             openapi.String,
+		"incomplete":     incomplete,
 		"total?":         openapi.Like(renderTotal(usage.Requests{}, 0)),
 		"quotas_unread?": openapi.Schema{"type": "integer", "description": "With sort_by=quota: the consumers left unsorted at the end after 10 seconds."},
 	})
@@ -39,6 +41,7 @@ func Operations() openapi.Operations {
 	details := openapi.Extend(openapi.Like(renderDays(nil)), openapi.Members{
 		"consumer":       consumer,
 		"credentials":    openapi.Array(credential),
+		"incomplete":     incomplete,
 		"quotas":         openapi.Array(quota),
 		"quotas_unknown": text,
 	})

@@ -39,6 +39,8 @@ type Fleet interface {
 type Options struct {
 	Ledger    usage.Ledger
 	Retention usage.Retention
+	// Failures tracks the writes to Ledger. It may be nil.
+	Failures *usage.Failures
 	// Store has the names of consumers.
 	Store   store.Store
 	Resets  *quotareset.Log

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/local"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -25,7 +26,8 @@ const usageTimeout = 2 * time.Minute
 type Usage struct {
 	Client *local.Client
 	JSON   bool
-	Out    io.Writer
+	// Warnings receives why the counts may be too low.
+	Out, Warnings io.Writer
 }
 
 // usageRow holds the requests of a consumer or of a day.
@@ -80,6 +82,7 @@ func (u Usage) Export(ctx context.Context, query url.Values) error {
 	if !query.Has("size") && response.Header.Get("Link") != "" {
 		return errors.New("read usage: this control plane exports only pages; upgrade it, or use --size and --offset")
 	}
+	u.warn(response.Header)
 	if _, err := io.Copy(u.Out, response.Body); err != nil {
 		return fmt.Errorf("read usage: the output is incomplete: %w", err)
 	}
@@ -114,9 +117,12 @@ func (u Usage) Show(ctx context.Context, consumer string, reset bool) error {
 // print prints a response as JSON, or decodes it and calls asText.
 func (u Usage) print(ctx context.Context, path string, into any, asText func() error) error {
 	var raw json.RawMessage
-	if err := u.Client.Call(ctx, http.MethodGet, path, nil, &raw); err != nil {
+	header, err := u.Client.Send(ctx, http.MethodGet, path, nil, nil, &raw)
+	if err != nil {
 		return fmt.Errorf("read usage: %w", err)
 	}
+	u.warn(header)
+
 	if u.JSON {
 		return printJSON(u.Out, raw)
 	}
@@ -124,6 +130,12 @@ func (u Usage) print(ctx context.Context, path string, into any, asText func() e
 		return fmt.Errorf("read the control plane's response: %w", err)
 	}
 	return asText()
+}
+
+func (u Usage) warn(header http.Header) {
+	for _, line := range header.Values(rest.HeaderWarning) {
+		_, _ = fmt.Fprintln(u.Warnings, "warning:", line)
+	}
 }
 
 func (u Usage) printRows(title, label string, rows []usageRow) error {

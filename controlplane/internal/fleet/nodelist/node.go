@@ -112,6 +112,7 @@ func (n *Node) mergeReport(r *nodereport.Report) {
 	n.report.SharedRedis = r.SharedRedis
 	n.report.Shortages = r.Shortages
 	n.report.OutageSharesSince = r.OutageSharesSince
+	n.report.StuckUsage = r.StuckUsage
 	n.report.LimitedProxies = r.LimitedProxies
 	n.report.SSLCertExpiry = r.SSLCertExpiry
 	n.report.VaultCertificates = r.VaultCertificates

@@ -51,6 +51,15 @@ type Report struct {
 	NoGeoIP bool `json:"no_geoip,omitempty"`
 	// OutageSharesSince is when the node's cluster limits began to use outage shares, in Unix seconds, or 0.
 	OutageSharesSince int64 `json:"outage_shares_since,omitempty"`
+	// StuckUsage is nil while the node's deliveries of usage succeed. Nodes up to 0.11.0 report none.
+	StuckUsage *StuckUsage `json:"stuck_usage,omitempty"`
+}
+
+// StuckUsage is the requests that a node holds. FirstDay is their earliest UTC day, counted from the Unix epoch.
+type StuckUsage struct {
+	Requests uint64 `json:"requests"`
+	FirstDay int64  `json:"first_day"`
+	Error    string `json:"error"`
 }
 
 // SharedRedis is a server, named as in Dependencies, with its maxmemory-policy.
@@ -174,6 +183,9 @@ func Parse(b []byte) (r Report) {
 
 	r.CacheError = strings.ToValidUTF8(r.CacheError[:min(len(r.CacheError), maxDetail)], "")
 	r.GeoIPError = strings.ToValidUTF8(r.GeoIPError[:min(len(r.GeoIPError), maxDetail)], "")
+	if s := r.StuckUsage; s != nil {
+		s.Error = strings.ToValidUTF8(s.Error[:min(len(s.Error), maxDetail)], "")
+	}
 	if i := r.Integrity; i != nil {
 		for _, s := range []*string{&i.Kind, &i.ID, &i.Message} {
 			*s = (*s)[:min(len(*s), maxDetail)]

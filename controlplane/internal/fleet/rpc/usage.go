@@ -29,7 +29,7 @@ func (q *requestDispatcher) addUsage(ctx context.Context, m *configv1.Ask) *conf
 	}
 	if err := q.service.usage.Add(ctx, usageFromProto(in, time.Now().Unix())); err != nil {
 		q.service.log.Warn("failed to store usage counts; the node will send them again", "node_id", q.session.NodeID(), "error", err)
-		return &configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_BUSY}
+		return &configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_FAILED, Error: truncateMessage(usage.DescribeWriteError(err))}
 	}
 	return &configv1.Answer{Id: m.GetId(), Outcome: configv1.Answer_OUTCOME_DONE}
 }

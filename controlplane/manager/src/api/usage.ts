@@ -28,7 +28,10 @@ export interface Quotas { quotas: Quota[], quotas_unknown: string | null }
 /** An entry of /usage/quotas. main_quota stands for the consumer's plan. */
 export interface Plan extends Quotas { consumer: { id: string }, main_quota: Quota | null }
 
-export interface Usage extends Requests, Quotas {
+/** incomplete says why the counts may be too low. */
+export interface Completeness { incomplete: string | null }
+
+export interface Usage extends Requests, Quotas, Completeness {
   days: Array<Requests & { date: string }>
   credentials: Credential[]
 }

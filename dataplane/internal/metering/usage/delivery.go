@@ -40,7 +40,9 @@ func (o *Outbox) deliver(ctx context.Context, send Send, s speed) error {
 		senders.Go(func() error {
 			for _, b := range queue {
 				turn := began.Add(step * time.Duration(started.Add(1)-1))
-				retry.Sleep(untilFailure, time.Until(turn))
+				if o.collectors.Load() == 0 {
+					retry.Sleep(untilFailure, time.Until(turn))
+				}
 				if err := untilFailure.Err(); err != nil {
 					return err
 				}

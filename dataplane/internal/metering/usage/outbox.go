@@ -24,6 +24,8 @@ const (
 	saveInterval = 2 * time.Second
 	sendInterval = 5 * time.Second
 	minPause     = 2 * time.Second
+	// failurePause is how long nothing can hurry a delivery after a failed one.
+	failurePause = 500 * time.Millisecond
 	// maxCounts bounds the counts of an Outbox.
 	maxCounts = 1 << 20
 	// partitions is the number of ranges of consumer IDs that get their own batches once there are many
@@ -44,6 +46,10 @@ type Outbox struct {
 
 	requests atomic.Uint64 // in the queue
 	stopping atomic.Bool   // no requests are served, so work needs no pauses
+	stuck    atomic.Pointer[Stuck]
+
+	collectors atomic.Int32  // calls of Collect in progress
+	hurry      chan struct{} // ends the pause between deliveries
 
 	mu       sync.Mutex
 	sources  [maxSources]string
@@ -65,7 +71,7 @@ type place struct {
 
 // OpenOutbox loads the batches that earlier processes left in dir. It logs and drops damaged ones.
 func OpenOutbox(meter *Meter, dir string, log hclog.Logger) *Outbox {
-	o := &Outbox{meter: meter, dir: dir, log: log, seed: maphash.MakeSeed(), index: map[uint64]place{}}
+	o := &Outbox{meter: meter, dir: dir, log: log, hurry: make(chan struct{}), seed: maphash.MakeSeed(), index: map[uint64]place{}}
 	for i := range o.sources {
 		o.sources[i] = rand.Text()
 	}
@@ -94,6 +100,9 @@ func OpenOutbox(meter *Meter, dir string, log hclog.Logger) *Outbox {
 		o.requests.Add(b.total())
 	}
 
+	if o.size > 0 {
+		o.markStuck("it has just restarted")
+	}
 	return o
 }
 
@@ -102,11 +111,16 @@ func (o *Outbox) Run(ctx context.Context, send Send) {
 	context.AfterFunc(ctx, func() { o.stopping.Store(true) })
 
 	var work sync.WaitGroup
-	work.Go(func() { repeat(ctx, saveInterval, o.save) })
-	repeat(ctx, sendInterval, func() {
-		if err := o.deliver(ctx, send, gently); err != nil {
-			o.log.Debug("usage counts will be sent later", "error", err)
+	work.Go(func() { repeat(ctx, saveInterval, nil, o.save) })
+	repeat(ctx, sendInterval, o.hurry, func() {
+		err := o.deliver(ctx, send, gently)
+		if err == nil {
+			o.stuck.Store(nil)
+			return
 		}
+		o.log.Debug("usage counts will be sent later", "error", err)
+		o.markStuck(err.Error())
+		retry.Sleep(ctx, failurePause)
 	})
 	work.Wait()
 	o.save()
@@ -136,11 +150,17 @@ func (o *Outbox) paced(n int) iter.Seq[int] {
 	}
 }
 
-// repeat calls fn at an interval, until ctx is done. It pauses even after a slow call, so that saving to a
-// slow disk does not keep the lock from deliveries.
-func repeat(ctx context.Context, interval time.Duration, fn func()) {
+// repeat calls fn at an interval, or when hurried, until ctx is done. It pauses even after a slow call, so that
+// saving to a slow disk does not keep the lock from deliveries.
+func repeat(ctx context.Context, interval time.Duration, hurry <-chan struct{}, fn func()) {
 	pause := interval
-	for retry.Sleep(ctx, pause) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-hurry:
+		case <-time.After(pause):
+		}
 		began := time.Now()
 		fn()
 		pause = max(interval-time.Since(began), minPause)

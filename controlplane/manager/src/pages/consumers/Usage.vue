@@ -35,6 +35,11 @@ const date = (seconds: number) => new Date(seconds * 1000).toLocaleDateString('e
       :message="error"
     />
     <template v-if="data">
+      <KAlert
+        v-if="data.incomplete"
+        appearance="warning"
+        :message="data.incomplete"
+      />
       <div class="sluice-panel">
         <TimeChart
           bars

@@ -4,7 +4,7 @@ import { refDebounced } from '@vueuse/core'
 import { computed, reactive, ref, shallowRef, watch } from 'vue'
 import { useRoute, useRouter } from 'vue-router'
 import { adminAPI, messageOf, workspace, type Page } from '@/api/client'
-import type { Plan, Requests, UsageRow } from '@/api/usage'
+import type { Completeness, Plan, Requests, UsageRow } from '@/api/usage'
 import EntityLink from '@/components/EntityLink.vue'
 import type { Sorting } from '@/components/list/listView'
 import SearchBox from '@/components/list/SearchBox.vue'
@@ -56,7 +56,7 @@ watch(month, (value) => {
   }
 })
 
-interface Totals { total: Requests & { consumers: number }, quotas_unread?: number }
+interface Totals extends Completeness { total: Requests & { consumers: number }, quotas_unread?: number }
 const { page, error, loading, paging, reload } = usePages<UsageRow, Totals>(() => ['usage', {
   params: { month: month.value, search: searched.value.trim() || undefined, sort_by: orders[sorting.column] ?? sorting.column, sort_desc: sorting.descending },
 }])
@@ -155,6 +155,12 @@ async function save() {
     type="table"
   />
   <template v-else>
+    <KAlert
+      v-if="page.incomplete"
+      appearance="warning"
+      data-testid="usage-incomplete"
+      :message="page.incomplete"
+    />
     <KAlert
       v-if="quotaError"
       appearance="warning"
