@@ -517,6 +517,9 @@ type Response struct {
 	UpstreamStatus int
 	// Private reports whether the upstream's response came by a connection of a [PrivatePool].
 	Private bool
+	// Personal is set by a plugin that adds one user's credential or identity. Shared caches must then not store the response.
+	// For bundled plugins.
+	Personal bool
 	// Reason is the upstream's reason phrase. It is forwarded if Status still equals UpstreamStatus;
 	// otherwise the standard phrase is sent.
 	Reason string

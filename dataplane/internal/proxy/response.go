@@ -96,10 +96,11 @@ func (resp *clientResponse) completeHeaders(x *pdk.Exchange) bodyEffect {
 		rc.p.headers.AddCharset(x)
 	}
 	resp.applyRouteFilters(x)
+	x.ForbidSharing()
 	return effect
 }
 
-// applyRouteFilters applies the route's response filters. They run last, so that they also
+// applyRouteFilters applies the route's response filters. They run after the others, so that they also
 // apply to the headers of plugins and of the gateway.
 func (resp *clientResponse) applyRouteFilters(x *pdk.Exchange) {
 	if rules := resp.rc.rules; rules != nil {
@@ -151,6 +152,7 @@ func (resp *clientResponse) serveTunnel(x *pdk.Exchange, r Responder) {
 	rc.announceStatus(x)
 	p.headers.AddGateway(x, via, rc.search.Conn != nil)
 	resp.applyRouteFilters(x)
+	x.ForbidSharing()
 
 	if x.Response.Status != 101 { // a plugin replaced the response, so there is no tunnel
 		_ = upgraded.Close()

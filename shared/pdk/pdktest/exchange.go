@@ -275,6 +275,7 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 			handleErr(fn(x))
 		}
 	}
+	x.ForbidSharing()
 
 	r.Body = runBodyFilters(t, x, chain)
 	r.Aborted = x.Overloaded() != nil

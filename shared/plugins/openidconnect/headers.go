@@ -104,10 +104,15 @@ func (r *request) setUpstreamHeaders(id *identity) {
 func (r *request) setResponseHeaders() {
 	response := &r.x.Response
 	for _, cookie := range r.cookies {
-		response.Header.Add("Set-Cookie", cookie)
+		response.AddSessionCookie(cookie)
 	}
-	if r.admitted != nil {
-		r.setHeaders(&response.Header, r.admitted.downstream, r.DownstreamSessionIDHeader, r.SessionResponseHeaders)
+	if r.admitted == nil {
+		return
+	}
+
+	r.setHeaders(&response.Header, r.admitted.downstream, r.DownstreamSessionIDHeader, r.SessionResponseHeaders)
+	if len(r.admitted.downstream) > 0 { // these hold the user's tokens or claims
+		response.Personal = true
 	}
 }
 

@@ -326,11 +326,11 @@ func (p *plugin) wantsLogout(x *pdk.Exchange) bool {
 
 func (p *plugin) logout(x *pdk.Exchange) error {
 	err := p.session.remove(x)
-	x.Response.Header.Add("Set-Cookie", p.session.expiredCookie())
+	x.Response.AddSessionCookie(p.session.expiredCookie())
 	if p.Remember {
 		rememberErr := p.remember.remove(x)
 		err = errors.Join(err, rememberErr)
-		x.Response.Header.Add("Set-Cookie", p.remember.expiredCookie())
+		x.Response.AddSessionCookie(p.remember.expiredCookie())
 	}
 	if err != nil {
 		p.log.Warn("failed to end session", "error", err)
@@ -375,7 +375,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	}
 
 	for _, line := range v.setCookies {
-		x.Response.Header.Add("Set-Cookie", line)
+		x.Response.AddSessionCookie(line)
 	}
 	if v.state != nil {
 		v.state.SetHeaders(x, &x.Response.Header, p.ResponseHeaders, p.session.timeouts, now)

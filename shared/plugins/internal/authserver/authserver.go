@@ -163,13 +163,16 @@ func (p *Client) deny(x *pdk.Exchange, request original, response *relay.Respons
 	for _, name := range p.UpstreamHeaders {
 		response.Header.Del(name) // it may be a token that is meant only for the upstream
 	}
+	if response.Header["Set-Cookie"] != nil { // the server may complete a login with a redirect
+		x.Response.Personal = true
+	}
 	return response.Exit(x)
 }
 
 func (p *Client) headerFilter(x *pdk.Exchange) error {
 	cookies, _ := (*x.Slot(p.cookieSlot)).([]string)
 	for _, cookie := range cookies {
-		x.Response.Header.Add("Set-Cookie", cookie)
+		x.Response.AddSessionCookie(cookie)
 	}
 	return nil
 }
