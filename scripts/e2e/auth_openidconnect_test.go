@@ -38,14 +38,14 @@ func TestOpenIDConnectLogin(t *testing.T) {
 	for _, name := range oidcClients {
 		s.addOIDCRoute(name, object{
 			"client_id": []string{name}, "client_auth": []string{name}, "auth_methods": []string{"authorization_code", "session"},
-			"redirect_uri": []string{s.nodes[1].base + "/" + name + "/callback"}, "login_action": "redirect", "login_tokens": nil, "preserve_query_args": true,
-			"scopes": []string{"openid", "email"}, "scopes_required": []string{"email"}, "search_user_info": true,
+			"redirect_uri": []string{s.nodes[1].base + "/" + name + "/callback"},
+			"scopes":       []string{"openid", "email"}, "scopes_required": []string{"email"}, "search_user_info": true,
 			"upstream_headers": []object{{"header": "X-Email", "path": []string{"email"}}}, "consumer_claim": []string{"sub"}, "by_username_ignore_case": true,
 			"logout_uri_suffix": "/logout", "logout_methods": []string{"GET"}, "logout_revoke": true, "logout_redirect_uri": []string{s.nodes[0].base + "/bye"},
 		}, variants[name])
 	}
 	s.addOIDCRoute("app", object{
-		"redirect_uri": []string{s.nginx + "/app/callback"}, "login_action": "redirect", "login_tokens": nil, "session_remember": true,
+		"redirect_uri": []string{s.nginx + "/app/callback"}, "session_remember": true,
 		"logout_uri_suffix": "/logout", "logout_methods": []string{"GET"},
 	})
 

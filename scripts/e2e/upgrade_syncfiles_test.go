@@ -299,6 +299,9 @@ func addRareKinds(t *testing.T, c *cluster) {
 		if field := changedDefaults[p.Name]; field != "" {
 			c.must("PATCH", "/plugins/"+r.text("id"), form("config."+field, "false"), 200)
 		}
+		if p.Name == "openid-connect" {
+			c.must("PATCH", "/plugins/"+r.text("id"), `{"config": {`+loginFields+`}}`, 200)
+		}
 	}
 	if added < len(plugins.All)*3/4 {
 		t.Errorf("the control plane took only %d of %d plugins", added, len(plugins.All))

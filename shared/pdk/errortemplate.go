@@ -50,9 +50,14 @@ func (t *ErrorTemplates) Set(format ErrorType, text string) error {
 	return nil
 }
 
+// Has reports whether a format has a template. t may be nil.
+func (t *ErrorTemplates) Has(format ErrorType) bool {
+	return t != nil && format < errorGRPC && t.byType[format] != nil
+}
+
 // appendBody appends an error body to b, using the format's template if there is one.
 func (t *ErrorTemplates) appendBody(b []byte, format ErrorType, message, requestID string) []byte {
-	if t == nil || format >= errorGRPC || t.byType[format] == nil {
+	if !t.Has(format) {
 		return format.appendBody(b, message, requestID)
 	}
 	for i, piece := range t.byType[format].pieces {

@@ -18,25 +18,32 @@ import (
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
-// finishLogin redeems an authorization code. It returns nil, nil if the request's OAuth state parameter
-// does not belong to a login that this browser started, or was already used, as when a page is reloaded.
+// finishLogin redeems an authorization code. It returns nil, nil if the request is not a callback, and
+// errInvalidLoginState if its login has expired, is complete or belongs to another browser.
 func (r *request) finishLogin() (*identity, error) {
 	login := r.loadLogin()
-	if login == nil || r.records.logins.has(r.x, stateKey(login.ID)) {
-		return nil, nil
-	}
-	if found := r.useClient(login.Client); !found {
+	if login == nil || !r.useClient(login.Client) {
+		// On other paths, the callback may be meant for a second gateway behind this one.
+		if r.isCallback() && r.isAtRedirectURI() {
+			r.login = r.guessLogin()
+			return nil, errInvalidLoginState
+		}
 		return nil, nil
 	}
 
 	r.login = login
+	if r.now >= login.Expires || r.records.logins.has(r.x, stateKey(login.ID)) {
+		return nil, errInvalidLoginState
+	}
 	if err := r.checkCallback(); err != nil {
 		return nil, err
 	}
 	unused, err := r.createKeyIfAbsent("state", login.ID, time.Duration(login.Expires-r.now)*time.Second)
-	if err != nil || !unused {
-		r.login = nil
+	if err != nil {
 		return nil, err
+	}
+	if !unused {
+		return nil, errInvalidLoginState
 	}
 
 	c := r.tokenCall("authorization_code")
@@ -53,6 +60,9 @@ func (r *request) finishLogin() (*identity, error) {
 	if err != nil {
 		// Apart from a code that is used or expired, a user can neither cause nor fix these errors.
 		if refusal, ok := errors.AsType[*idp.Refusal](err); ok && refusal.Code == "invalid_grant" {
+			if r.canRestart() {
+				return nil, errRestartLogin
+			}
 			return nil, err
 		}
 		return nil, operatorError{err}
@@ -79,7 +89,7 @@ func (r *request) checkCallback() error {
 		if code == "temporarily_unavailable" && description == "authentication_expired" && !r.login.Restarted {
 			return errRestartLogin
 		}
-		err := fmt.Errorf("the provider returned error %.64q: %.300q", code, description)
+		err := fmt.Errorf("%w %.64q: %.300q", errLoginDeclined, code, description)
 		err = idp.Explain(err, "the provider ended the login with the error %v instead of a code", reason.Unverified(code))
 		if slices.Contains(userErrors, code) {
 			return err
@@ -131,7 +141,6 @@ func (r *request) respondToLogin(id *identity) error {
 		return nil // the caller is already at the URL that it wanted
 	}
 
-	fits := len(target)+r.issuedBytes() <= websession.MaxIssuedBytes
 	args := url.Values{}
 	for name, value := range tokens {
 		args.Set(name, fmt.Sprintf("%s", value))
@@ -143,8 +152,18 @@ func (r *request) respondToLogin(id *identity) error {
 		target += "#" + args.Encode()
 	}
 
-	if !fits && r.login != nil && len(r.login.Path)+len(r.login.Query) > maxStateURL {
-		return r.redirectWithPage(target)
+	return r.sendBack(target)
+}
+
+// sendBack sends the caller to target after a login.
+func (r *request) sendBack(target string) error {
+	if r.login != nil {
+		tooLong := len(target)+r.issuedBytes() > websession.MaxIssuedBytes && len(r.login.Path)+len(r.login.Query) > maxStateURL
+		// Browsers send no Strict cookie in a chain of redirects that began at the provider.
+		crossSite := r.SessionCookieSameSite == "Strict" && r.isPageLoad()
+		if tooLong || crossSite {
+			return r.redirectWithPage(target)
+		}
 	}
 	r.redirect(target)
 	return nil
@@ -157,13 +176,14 @@ func (r *request) returnURL() string {
 		return ""
 	}
 
+	page := withQuery(r.login.Path, r.login.Query)
 	target, err := url.Parse(r.login.callbackURL())
 	if err != nil {
-		return ""
+		return page
 	}
 
 	if start, err := url.Parse(r.login.Origin); err == nil {
-		domain := strings.TrimPrefix(r.AuthorizationCookieDomain, ".")
+		domain := strings.TrimPrefix(r.sessions.login.attributes.Domain, ".")
 		sameHost := start.Scheme == target.Scheme && start.Hostname() == target.Hostname()
 		inCookieDomain := domain != "" && strings.HasSuffix("."+start.Hostname(), "."+domain)
 		if sameHost || inCookieDomain {
@@ -171,11 +191,7 @@ func (r *request) returnURL() string {
 		}
 	}
 
-	origin := target.Scheme + "://" + target.Host
-	if r.login.Query == "" {
-		return origin + r.login.Path
-	}
-	return origin + r.login.Path + "?" + r.login.Query
+	return target.Scheme + "://" + target.Host + page
 }
 
 // loginTokens returns the values of login_tokens that exist, as strings and raw JSON objects.
@@ -190,6 +206,11 @@ func (r *request) loginTokens(id *identity) (map[string]any, error) {
 	if id.Introspection != "" {
 		all["introspection"] = json.RawMessage(id.Introspection)
 	}
-	maps.DeleteFunc(all, func(name string, _ any) bool { return !slices.Contains(r.LoginTokens, name) })
+
+	wanted := r.LoginTokens
+	if r.LoginAction == "response" && wanted != nil && len(wanted) == 0 { // the default; null means none
+		wanted = []string{"id_token"}
+	}
+	maps.DeleteFunc(all, func(name string, _ any) bool { return !slices.Contains(wanted, name) })
 	return all, err
 }

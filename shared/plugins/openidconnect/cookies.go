@@ -2,9 +2,11 @@ package openidconnect
 
 import (
 	"bytes"
+	"cmp"
 	"compress/flate"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,7 +58,7 @@ func (p *plugin) buildSessions(env pdk.Env) (err error) {
 	s.loginPrefix = p.AuthorizationCookieName + "_"
 	s.login = cookie{secure: p.AuthorizationCookieSecure, attributes: websession.Attributes{
 		Path:     p.AuthorizationCookiePath,
-		Domain:   p.AuthorizationCookieDomain,
+		Domain:   cmp.Or(p.AuthorizationCookieDomain, p.SessionCookieDomain),
 		SameSite: p.AuthorizationCookieSameSite,
 		HTTPOnly: p.AuthorizationCookieHTTPOnly,
 	}}
@@ -199,6 +201,22 @@ func (r *request) writeCookie(c *cookie, value, lifetime string) {
 }
 
 func (r *request) deleteCookie(c *cookie) { r.writeCookie(c, "", "") }
+
+// reportCookieClash logs an upstream's cookie that overwrites the session cookie. An upstream may delete it, to log the user out.
+func (r *request) reportCookieClash() {
+	for _, f := range r.x.UpstreamHeader().Fields() {
+		if !pdk.EqualFold(f.Name, "Set-Cookie") {
+			continue
+		}
+		pair, _, _ := strings.Cut(f.Value, ";")
+		name, value, _ := strings.Cut(pair, "=")
+		if name == r.SessionCookieName && value != "" && r.AuthMethods.has(bySession) {
+			err := fmt.Errorf("the upstream sets its own cookie %q, which ends the login; give session_cookie_name another value", r.SessionCookieName)
+			r.x.Note(err.Error())
+			r.logError(err)
+		}
+	}
+}
 
 // issuedBytes returns the size of the response's Set-Cookie values.
 func (r *request) issuedBytes() (n int) {

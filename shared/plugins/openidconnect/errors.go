@@ -18,6 +18,9 @@ var (
 	errInvalidLoginState = errors.New("unknown, expired or replayed login state")
 	errLongLoginURL      = errors.New("the URL is too long to start a login")
 	errRestartLogin      = errors.New("the provider asks to start the login again")
+	errLoginDeclined     = errors.New("the provider returned error")
+	errSessionLost       = errors.New("the browser logged in twice, but has no valid session on this route; " +
+		"its session_cookie_* fields must fit the URL, and its client and session_* fields must equal those of the callback's route")
 )
 
 // operatorError is a failure that points to a mistake in the plugin's config or at the provider. It is
@@ -72,6 +75,10 @@ func (r *request) failureFor(err error) auth.Failure {
 
 	if r.DisplayErrors {
 		f.Message += " (" + err.Error() + ")"
+	}
+	if r.Anonymous == "" && r.usesLogin() && r.isPageLoad() {
+		r.showErrorPage(f, err)
+		return auth.Failure{}
 	}
 	f.Body = map[string]string{"message": f.Message}
 	return f

@@ -177,7 +177,7 @@ func errorFields() []schema.Field {
 		boolField("unauthorized_destroy_session", true, "Ends the session of a request that gets 401."),
 		stringField("forbidden_error_message", "Forbidden", "Message of 403 responses."),
 		urlListField("forbidden_redirect_uri", "Redirect target that replaces 403 responses."),
-		boolField("forbidden_destroy_session", true, "Ends the session of a request that gets 403."),
+		boolField("forbidden_destroy_session", false, "Ends the session of a request that gets 403."),
 		urlListField("unexpected_redirect_uri", "Redirect target that replaces 503 responses."),
 		boolField("display_errors", false, "Adds the reason to error messages."),
 		boolField("expose_error_code", true, "Adds the RFC 6750 error code to WWW-Authenticate."),

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -83,17 +84,31 @@ func (g *gateway) do(r pdktest.Request) *pdktest.Result {
 
 func (g *gateway) expect(status int, r pdktest.Request) *pdktest.Result {
 	g.provider.t.Helper()
-	result := g.do(r)
+	return g.check(status, g.do(r))
+}
+
+func (g *gateway) check(status int, result *pdktest.Result) *pdktest.Result {
+	g.provider.t.Helper()
 	if result.Status != status || result.Err != nil || result.Called && status != 200 {
 		g.provider.t.Errorf("status %d, want %d: %s %v", result.Status, status, result.Body, result.Err)
 	}
 	return result
 }
 
-// login runs the authorization code flow and expects a status from the callback.
+// login runs the authorization code flow, and ends it like finish.
 func (g *gateway) login(status int, start pdktest.Request) *pdktest.Result {
 	g.provider.t.Helper()
-	return g.expect(status, g.provider.approve(g.expect(302, start)))
+	return g.finish(status, g.provider.approve(g.expect(302, start)))
+}
+
+// finish sends a callback and expects a status. For 200, it follows the redirect to the user's page.
+func (g *gateway) finish(status int, callback pdktest.Request) *pdktest.Result {
+	g.provider.t.Helper()
+	result := g.do(callback)
+	if status == 200 && result.Status == 302 {
+		return g.expect(status, get(must(url.Parse(result.Get("Location"))).RequestURI()))
+	}
+	return g.check(status, result)
 }
 
 func get(path string, header ...string) pdktest.Request {

@@ -103,6 +103,9 @@ func (r *request) setUpstreamHeaders(id *identity) {
 
 func (r *request) setResponseHeaders() {
 	response := &r.x.Response
+	if r.usesLogin() && r.x.Source == pdk.SourceUpstream {
+		r.reportCookieClash()
+	}
 	for _, cookie := range r.cookies {
 		response.AddSessionCookie(cookie)
 	}

@@ -81,4 +81,12 @@ var Hints = schema.Hints{
 		schema.Matches(schema.NameHeader, "*_headers_client *_args_client_headers"),
 		schema.Matches(schema.NamePath, "logout_uri_suffix"),
 	},
+	OtherDefaults: map[string][]any{
+		"forbidden_destroy_session":    {true},
+		"login_action":                 {"upstream"},
+		"login_tokens":                 {[]any{"id_token"}},
+		"preserve_query_args":          {false},
+		"session_cookie_name":          {"session"},
+		"session_remember_cookie_name": {"remember"},
+	},
 }

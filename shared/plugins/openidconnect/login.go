@@ -12,87 +12,77 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	xoauth2 "golang.org/x/oauth2"
 
-	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/websession"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
-// canLogin reports whether the caller can be sent to the provider's login page.
-func (r *request) canLogin() bool {
-	return r.AuthMethods.has(byCode) && r.clients[r.client].ID != "" && !r.x.IsGRPC() &&
-		!pdk.EqualFold(r.x.Request.Header.Get("X-Requested-With"), "XMLHttpRequest")
-}
-
 func (r *request) callbackArg(name string) string {
-	if r.ResponseMode == "form_post" && r.x.Request.Method == "POST" {
+	q := &r.x.Request
+	if r.ResponseMode == "form_post" && q.Method == "POST" && strings.HasPrefix(q.Header.Get("Content-Type"), "application/x-www-form-urlencoded") {
 		return r.valueAtLocation("body", name)
 	}
 	return r.valueAtLocation("query", name)
 }
 
-// origin returns the scheme and authority that the client used. X-Forwarded-* headers are honored only
-// for clients in trusted_ips.
-func (r *request) origin() string {
-	q := &r.x.Request
-	host := q.Host
-	if q.Trusted {
-		host = cmp.Or(q.Header.Get("X-Forwarded-Host"), host)
-		if q.Header.Has("X-Forwarded-Port") {
-			host = pdk.HostName(host) + ":" + strconv.Itoa(q.ForwardedPort)
-		}
-	}
-	if r.isHTTPS() {
-		return "https://" + strings.TrimSuffix(host, ":443")
-	}
-	return "http://" + strings.TrimSuffix(host, ":80")
-}
-
 // startLogin redirects to the authorization endpoint.
 func (r *request) startLogin() error {
-	if r.callbackArg("state") != "" && (r.callbackArg("code") != "" || r.callbackArg("error") != "") {
-		return errInvalidLoginState // fail, because starting another login would redirect forever if the client drops cookies
-	}
-	q := &r.x.Request
-	login := pendingLogin{
-		Client:      r.clients[r.client].ID,
-		RedirectURI: nthOrFirst(r.RedirectURI, r.client),
-		Origin:      r.origin(),
-		Path:        q.RawPath,
-	}
-	if q.Trusted {
-		login.Path = cmp.Or(q.Header.Get("X-Forwarded-Path"), login.Path)
-	}
-	login.Path = "/" + strings.TrimLeft(login.Path, `/\`)
-	if r.PreserveQueryArgs {
-		login.Query = q.RawQuery
+	login := r.newLogin()
+	if err := r.checkLoop(&login); err != nil {
+		return err
 	}
 	return r.redirectToLogin(login)
 }
 
-// redirectToLogin sends the browser to the provider. A query that is too long to keep is dropped.
+// newLogin returns a login that leads back to the request's page.
+func (r *request) newLogin() pendingLogin {
+	login := pendingLogin{
+		Client:      r.clients[r.client].ID,
+		RedirectURI: nthOrFirst(r.RedirectURI, r.client),
+		Origin:      r.origin(),
+		Path:        r.path(),
+		Query:       r.x.Request.RawQuery,
+	}
+	if login.RedirectURI != "" { // otherwise the path is also the callback's
+		login.Path, login.Query = r.page()
+	}
+	if !r.PreserveQueryArgs {
+		login.Query = ""
+	}
+	return login
+}
+
 func (r *request) redirectToLogin(login pendingLogin) error {
+	location, err := r.loginURL(login)
+	if err == nil {
+		r.redirect(location)
+	}
+	return err
+}
+
+// loginURL begins a login, and returns its URL at the provider. A query that is too long to keep is dropped.
+func (r *request) loginURL(login pendingLogin) (string, error) {
 	login.ID = websession.NewID()
 	login.Expires = r.now + int64(cmp.Or(r.AuthorizationRollingTimeout, 24*3600))
 	c := r.authorizationCall(&login)
 
 	state, queryCookie, err := r.saveLogin(login)
 	if err != nil {
-		return err
+		return "", err
 	}
 
 	c.Args.Set("state", state)
 	if len(state) > websession.MaxIssuedBytes {
-		return errLongLoginURL
+		return "", errLongLoginURL
 	}
 
 	location, err := r.authorizationURL(c)
 	if err != nil {
-		return idp.Unavailable("start login", err)
+		return "", idp.Unavailable("start login", err)
 	}
 
 	room := websession.MaxIssuedBytes - len(location) - r.issuedBytes()
 	if room < 0 {
-		return errLongLoginURL
+		return "", errLongLoginURL
 	}
 
 	if len(queryCookie) > room {
@@ -100,8 +90,7 @@ func (r *request) redirectToLogin(login pendingLogin) error {
 	} else if queryCookie != "" {
 		r.cookies = append(r.cookies, queryCookie)
 	}
-	r.redirect(location)
-	return nil
+	return location, nil
 }
 
 // authorizationCall returns the authorization request without its state parameter. It also sets the

@@ -25,7 +25,8 @@ func TestAuthorizationRequest(t *testing.T) {
 
 func TestSeveralClients(t *testing.T) {
 	p := newProvider(t)
-	g := p.gateway(`"client_id":["app","two"],"client_secret":["s1","s2"],"client_arg":"c","redirect_uri":["http://proxy.test/1","http://proxy.test/2"]`)
+	g := p.gateway(`"client_id":["app","two"],"client_secret":["s1","s2"],"client_arg":"c","login_action":"upstream","preserve_query_args":false,` +
+		`"redirect_uri":["http://proxy.test/1","http://proxy.test/2"]`)
 	for i, start := range []pdktest.Request{get("/?c=two"), get("/", "C", "2")} {
 		assertEqual(t, g.withCookies(cookieJar{}).login(200, start).Upstream.URL, "/2")
 		_, secret, _ := p.expectCalls("/token", i+1).BasicAuth()
@@ -36,27 +37,29 @@ func TestSeveralClients(t *testing.T) {
 func TestLoginActions(t *testing.T) {
 	p := newProvider(t)
 	for _, mode := range []string{"query", "form_post"} {
-		sent := p.gateway(`"preserve_query_args":true,"response_mode":"`+mode+`"`).withCookies(cookieJar{}).login(200, get("/page?a=1")).Upstream
+		sent := p.gateway(`"login_action":"upstream","response_mode":"`+mode+`"`).withCookies(cookieJar{}).login(200, get("/page?a=1")).Upstream
 		assertEqual(t, sent.Method+" "+sent.URL+sent.Body+sent.Get("Cookie"), "GET /page?a=1")
 	}
 	for config, want := range map[string]string{
-		``: "http://proxy.test/page#id_token=ey",
+		`"login_tokens":["id_token"],"preserve_query_args":false`:                                                   "http://proxy.test/page#id_token=ey",
 		`"login_redirect_uri":["http://app.test/?x"],"login_redirect_mode":"query","login_tokens":["access_token"]`: "http://app.test/?x&access_token=ey",
 	} {
 		assertContains(t, p.gateway(`"login_action":"redirect",`+config).withCookies(cookieJar{}).login(302, get("/page?a=1")).Get("Location"), want)
 	}
 	r := p.gateway(`"login_action":"response","login_methods":["password"],"login_tokens":["tokens"]`).expect(200, alice)
 	assertContains(t, r.Body, `{"tokens":{"access_token":"ey`, `"expires_in":`)
+	assertContains(t, p.gateway(`"login_action":"response","login_methods":["password"]`).expect(200, alice).Body, `{"id_token":"ey`)
+	assertEqual(t, p.gateway(`"login_action":"response","login_methods":["password"],"login_tokens":null`).expect(200, alice).Body, `{}`)
 }
 
 func TestNoOpenRedirect(t *testing.T) {
-	g := newProvider(t).gateway(`"login_action":"redirect","login_tokens":null,"redirect_uri":["http://app.test/cb"],"authorization_cookie_domain":".app.test"`)
+	g := newProvider(t).gateway(`"redirect_uri":["http://app.test/cb"],"authorization_cookie_domain":".app.test"`)
 	for want, start := range map[string]pdktest.Request{
-		"http://app.test/evil.test/a": get("//evil.test/a"),
-		"http://app.test/evil.test/b": get(`/\evil.test/b`),
-		"http://app.test/c":           get("/c?redirect_uri=//evil.test", "X-Forwarded-Host", "x.app.test", "X-Forwarded-Path", "/x"),
-		"http://app.test/d":           {Host: "evilapp.test", Path: "/d"},
-		"http://www.app.test/e":       {Host: "www.app.test", Path: "/e"},
+		"http://app.test/evil.test/a":                get("//evil.test/a"),
+		"http://app.test/evil.test/b":                get(`/\evil.test/b`),
+		"http://app.test/c?redirect_uri=//evil.test": get("/c?redirect_uri=//evil.test", "X-Forwarded-Host", "x.app.test", "X-Forwarded-Path", "/x"),
+		"http://app.test/d":                          {Host: "evilapp.test", Path: "/d"},
+		"http://www.app.test/e":                      {Host: "www.app.test", Path: "/e"},
 	} {
 		assertEqual(t, g.withCookies(cookieJar{}).login(302, start).Get("Location"), want)
 	}
@@ -70,7 +73,7 @@ func TestInvalidIDToken(t *testing.T) {
 		p.idClaims = claims
 		g := p.gateway(``).withCookies(cookieJar{})
 		g.login(401, home)
-		assertEqual(t, g.jar["session"], "")
+		assertEqual(t, g.jar["sluice_session"], "")
 	}
 	p.gateway(`"verify_nonce":false`).withCookies(cookieJar{}).login(200, home)
 }
@@ -85,8 +88,8 @@ func TestLoginState(t *testing.T) {
 		b.expect(401, get(callback.Path+"x"))
 		b.withCookies(maps.Clone(saved)).expect(401, get(callback.Path+"&iss=other"))
 		b.withCookies(maps.Clone(saved)).expect(401, get(strings.Replace(callback.Path, "code=", "error=", 1)))
-		b.expect(200, callback)
-		a.expect(200, p.approve(second))
+		b.finish(200, callback)
+		a.finish(200, p.approve(second))
 		for _, g := range []*gateway{a, b} {
 			g.withCookies(maps.Clone(saved)).expect(401, callback)
 			g.withCookies(maps.Clone(saved)).expect(401, p.approve(first)) // a new code with an already used state parameter is rejected

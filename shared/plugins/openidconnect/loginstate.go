@@ -21,7 +21,7 @@ const (
 	// pageSuffixLength is the length of the random suffix in the name of a page's login cookie.
 	pageSuffixLength = 6
 	// sharedCookieNames is the number of names for the login cookies of all other requests. It is
-	// limited because a page can load hundreds of subresources at once.
+	// limited because a client can send hundreds of requests at once.
 	sharedCookieNames = 32
 	// sharedSuffixLength is the length of the numeric suffix in those names.
 	sharedSuffixLength = 2
@@ -30,6 +30,14 @@ const (
 	// maxStateURL is the longest path and query in the state parameter, in bytes after compression.
 	// Providers limit the length of their URLs.
 	maxStateURL = 512
+	// restartMark starts the cookie name's suffix, and so the state parameter, of a second attempt. It shows
+	// even if the browser drops the cookie. rand.Text has no "0".
+	restartMark = "0R"
+
+	// A page's login cookie outlives the login, so that an expired state parameter still tells where to start
+	// again. Only the cookie that later logins reuse is kept for long, because many tabs can each get a new one.
+	newCookieSeconds    = daySeconds
+	reusedCookieSeconds = 30 * daySeconds
 )
 
 // pendingLogin is an authorization request that waits for its callback.
@@ -47,7 +55,7 @@ type pendingLogin struct {
 	Path    string `json:"p"`
 	Query   string `json:"q,omitempty"`
 	Expires int64  `json:"e"`
-	// Restarted is set if the provider already asked once to start this login again.
+	// Restarted is set if this login is the second attempt, after which there is no third.
 	Restarted bool `json:"a,omitempty"`
 }
 
@@ -83,7 +91,7 @@ func (r *request) loginCookies() iter.Seq2[string, string] {
 }
 
 func isLoginSuffix(s string) bool {
-	if s == querySuffix {
+	if s == querySuffix || s == doneSuffix {
 		return true
 	}
 	return (len(s) == pageSuffixLength || len(s) == sharedSuffixLength) && isRandomText(s)
@@ -105,26 +113,51 @@ func (r *request) hideLoginCookies() {
 	}
 }
 
-// browserBinding returns the login cookie to use, which is new if the request has none of its kind.
-func (r *request) browserBinding() (suffix, value string) {
-	value = rand.Text()
-	if strings.Contains(r.x.Request.Header.Get("Accept"), "text/html") && !r.isSubresource() {
-		suffix = rand.Text()[:pageSuffixLength]
-	} else {
+// browserBinding returns the login cookie to use, which is new if the request has none of its kind, and when it expires.
+func (r *request) browserBinding(login *pendingLogin) (suffix, value string, expires int64) {
+	suffix = rand.Text()[:pageSuffixLength]
+	switch {
+	case !r.acceptsHTML():
 		suffix = fmt.Sprintf("%0*d", sharedSuffixLength, r.records.nextCookieName.Add(1)%sharedCookieNames)
+	case login.Restarted:
+		suffix = restartMark + suffix[len(restartMark):]
 	}
+
+	value = rand.Text()
+	keep := int64(newCookieSeconds)
+	if s, v := r.findLoginCookie(len(suffix), strings.HasPrefix(suffix, restartMark)); s != "" {
+		suffix = s
+		value = v
+		keep = reusedCookieSeconds
+	}
+	if len(suffix) == sharedSuffixLength || r.needsFreshCookie() {
+		keep = 0
+	}
+	return suffix, value, max(login.Expires, r.now+keep)
+}
+
+// needsFreshCookie reports whether the callback is a cross-site POST for which the login cookie cannot have
+// SameSite=None. Chrome sends such a cookie only in its first two minutes.
+func (r *request) needsFreshCookie() bool {
+	return r.ResponseMode == "form_post" && !r.cookieAttributes(&r.sessions.login).Secure
+}
+
+// findLoginCookie returns the request's first login cookie of a kind. Its suffix is "" if there is none.
+func (r *request) findLoginCookie(suffixLength int, restarted bool) (suffix, value string) {
+	valueLength := len(rand.Text())
 	for s, v := range r.loginCookies() {
-		if len(s) == len(suffix) && len(v) == len(value) && isRandomText(v) {
+		if len(s) == suffixLength && strings.HasPrefix(s, restartMark) == restarted && len(v) == valueLength && isRandomText(v) {
 			return s, v
 		}
 	}
-	return suffix, value
+	return "", ""
 }
 
-// isSubresource reports whether a browser says that the request is not a navigation.
-func (r *request) isSubresource() bool {
-	mode := r.x.Request.Header.Get("Sec-Fetch-Mode")
-	return mode != "" && mode != "navigate"
+// extendLoginCookie keeps the cookie that later logins will reuse, in case the user has bookmarked the provider's page.
+func (r *request) extendLoginCookie() {
+	if suffix, value := r.findLoginCookie(pageSuffixLength, false); suffix != "" && !r.needsFreshCookie() {
+		r.cookies = append(r.cookies, r.loginCookieLine(suffix, value, r.now+reusedCookieSeconds))
+	}
 }
 
 // loginCookieLine returns the Set-Cookie value of a login cookie.
@@ -150,9 +183,7 @@ func (r *request) saveLogin(login pendingLogin) (state, queryCookie string, err 
 				return "", "", err
 			}
 			compressed = compressURL(login.Path)
-			if !r.isSubresource() {
-				queryCookie = r.loginCookieLine(querySuffix, query, login.Expires)
-			}
+			queryCookie = r.loginCookieLine(querySuffix, query, login.Expires)
 		}
 
 		login.Path = ""
@@ -164,18 +195,18 @@ func (r *request) saveLogin(login pendingLogin) (state, queryCookie string, err 
 		return "", "", err
 	}
 
-	suffix, binding := r.browserBinding()
+	suffix, binding, expires := r.browserBinding(&login)
 	if state, err = r.encryptValue(slices.Concat(plain, []byte{0}, compressed), "login "+binding); err != nil {
 		return "", "", err
 	}
 
-	r.cookies = append(r.cookies, r.loginCookieLine(suffix, binding, login.Expires))
+	r.cookies = append(r.cookies, r.loginCookieLine(suffix, binding, expires))
 	// Some providers return the state parameter with other percent-encoding, so avoid the "~".
 	return suffix + "." + strings.Replace(state, "~", ".", 1), queryCookie, nil
 }
 
-// loadLogin returns the login that the request's state parameter holds, or nil if it has expired or
-// another browser started it.
+// loadLogin returns the login that the request's state parameter holds, which may have expired. It returns
+// nil if the browser lacks the login's cookie.
 func (r *request) loadLogin() *pendingLogin {
 	for suffix, binding := range r.loginCookies() {
 		wanted, state, _ := strings.Cut(r.callbackArg("state"), ".")
@@ -185,7 +216,7 @@ func (r *request) loadLogin() *pendingLogin {
 
 		login := new(pendingLogin)
 		plain, compressed, _ := bytes.Cut(r.decryptValue(strings.Replace(state, ".", "~", 1), "login "+binding), []byte{0})
-		if json.Unmarshal(plain, login) != nil || r.now >= login.Expires {
+		if json.Unmarshal(plain, login) != nil {
 			continue
 		}
 

@@ -17,7 +17,7 @@ import (
 
 func TestConcurrentLogins(t *testing.T) {
 	p, cookies := newProvider(t), cookieJar{}
-	g := p.gateway(`"login_action":"redirect","login_tokens":null`)
+	g := p.gateway(``)
 	// All requests are sent before the first response arrives, so none has a cookie.
 	start := func(r pdktest.Request) *pdktest.Result {
 		tab := g.withCookies(cookieJar{})
@@ -48,8 +48,8 @@ func TestReloadedCallback(t *testing.T) {
 	test := func(_ *testing.T, p *provider, config string) {
 		g := p.gateway(config).withCookies(cookieJar{})
 		callback := p.approve(g.expect(302, home))
-		g.expect(200, callback)
-		g.expect(200, callback)
+		g.finish(200, callback)
+		assertEqual(t, g.finish(200, callback).Upstream.URL, "/")
 		p.expectCalls("/token", 1)
 	}
 	t.Run("cookie", func(t *testing.T) { test(t, newProvider(t), ``) })
@@ -76,7 +76,7 @@ func randomText(length int) string {
 
 func TestLongQuery(t *testing.T) {
 	cryptotest.SetGlobalRandom(t, 1)
-	g := newProvider(t).gateway(`"preserve_query_args":true`)
+	g := newProvider(t).gateway(`"login_action":"upstream"`)
 	for query, kept := range map[string]bool{
 		randomText(400): true, randomText(1700): true, randomText(4000): false, dashboardLink(1000): true, dashboardLink(4096): true,
 	} {
@@ -87,7 +87,7 @@ func TestLongQuery(t *testing.T) {
 
 func TestReturnToLongURL(t *testing.T) {
 	cryptotest.SetGlobalRandom(t, 1)
-	g := newProvider(t).gateway(`"preserve_query_args":true,"login_action":"redirect","login_tokens":null,"redirect_uri":["http://proxy.test/callback"]`)
+	g := newProvider(t).gateway(`"redirect_uri":["http://proxy.test/callback"]`)
 	for _, target := range []string{"/" + dashboardLink(4096), "/page?a='&q=" + dashboardLink(4096), "/" + dashboardLink(2000) + "?q=" + dashboardLink(2000)} {
 		browser := g.withCookies(cookieJar{})
 		page := browser.login(200, get(target)).Body
@@ -107,12 +107,12 @@ func TestReturnToLongURL(t *testing.T) {
 
 func TestKeycloakAsksToRestartLogin(t *testing.T) {
 	p := newProvider(t)
-	g := p.gateway(`"preserve_query_args":true`).withCookies(cookieJar{})
+	g := p.gateway(``).withCookies(cookieJar{})
 	expired := func(r *pdktest.Result) pdktest.Request {
 		return get("/page?error=temporarily_unavailable&error_description=authentication_expired&state=" +
 			must(url.Parse(r.Get("Location"))).Query().Get("state"))
 	}
 	again := g.expect(302, expired(g.expect(302, get("/page?a=1"))))
 	g.expect(401, expired(again))
-	assertEqual(t, g.expect(200, p.approve(again)).Upstream.URL, "/page?a=1")
+	assertEqual(t, g.finish(200, p.approve(again)).Upstream.URL, "/page?a=1")
 }

@@ -31,6 +31,11 @@ func (r *request) wantsLogout() bool {
 
 // logout ends the session on all data planes, then sends the browser to the provider's logout.
 func (r *request) logout() error {
+	if r.isPrefetch() { // browsers discard a prefetched error, and send the request again on a click
+		r.x.Response.Header.Set("Cache-Control", "no-store")
+		return r.x.WithReason("a browser prefetched the logout URL").Exit(400, "A prefetch does not log out")
+	}
+
 	if err := r.loadSession(); err != nil {
 		return err
 	}
@@ -55,6 +60,7 @@ func (r *request) logout() error {
 	}
 
 	r.deleteSessionCookies()
+	r.forgetLoginDone()
 	if target := r.logoutURL(tokens.IDToken); target != "" {
 		r.redirect(target)
 		return nil

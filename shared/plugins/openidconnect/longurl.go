@@ -35,7 +35,7 @@ func decompressURL(data []byte) string {
 	return string(text)
 }
 
-// redirectWithPage sends a browser to a URL that is too long for the Location header.
+// redirectWithPage sends a browser to a URL without a Location header.
 func (r *request) redirectWithPage(target string) error {
 	target = html.EscapeString(target)
 	r.x.Response.Header.Set("Cache-Control", "no-store")

@@ -1,5 +1,5 @@
 description: |
-  [Authenticates with an OpenID provider](../how-to/openid-connect.md): bearer tokens, browser login and sessions.
+  [Authenticates with an OpenID provider](../how-to/openid-connect.md): bearer tokens, browser login and [single sign-on](../how-to/single-sign-on.md).
 example: {issuer: "https://id.example.com", auth_methods: [bearer], audience_required: [orders]}
 failure: An invalid token gets 401 and a missing claim 403. While the provider is down, cached keys keep working, and requests that need it get 503.
 reach_reviewed: true

@@ -145,7 +145,7 @@ type request struct {
 	// source is where the credential was found.
 	method authMethod
 	source credentialSource
-	// login is the pending login that this request completes.
+	// login is the login whose callback this request is.
 	login *pendingLogin
 	// session is the current session; its ID is "" if there is none.
 	session session
@@ -189,17 +189,7 @@ func (r *request) handle() error {
 
 	id, err := r.authenticate()
 	if err != nil {
-		if errors.Is(err, idp.ErrNoCredential) && r.canLogin() {
-			if r.x.KeepsNotes() {
-				r.x.Note(r.missing.Reason(r.x))
-			}
-			return r.startLogin()
-		}
-		if errors.Is(err, errRestartLogin) {
-			r.login.Restarted = true
-			return r.redirectToLogin(*r.login)
-		}
-		return err
+		return r.handleUnauthenticated(err)
 	}
 
 	consumer, groups, err := r.authorize(id)
@@ -207,6 +197,26 @@ func (r *request) handle() error {
 		return err
 	}
 	return r.admitIdentity(id, consumer, groups)
+}
+
+// handleUnauthenticated sends a browser to the provider if a login can help. Otherwise it returns err.
+func (r *request) handleUnauthenticated(err error) error {
+	switch {
+	case errors.Is(err, errRestartLogin):
+		return r.restartLogin()
+	case errors.Is(err, errInvalidLoginState):
+		return r.resumeOldLogin()
+	case !errors.Is(err, idp.ErrNoCredential) || !r.canLogin():
+		return err
+	case r.isCallback():
+		r.login = r.guessLogin()
+		return r.resumeOldLogin()
+	}
+
+	if r.x.KeepsNotes() {
+		r.x.Note(r.missing.Reason(r.x))
+	}
+	return r.startLogin()
 }
 
 // authenticate uses the first credential that it finds, in Kong's order.
@@ -236,7 +246,14 @@ func (r *request) admitIdentity(id *identity, consumer *entity.Consumer, groups 
 	if r.method == 0 {
 		r.method = id.Method
 	}
-	if r.method != bySession && r.AuthMethods.has(bySession) && !r.DisableSession.has(r.method) {
+	startsSession := r.method != bySession && r.AuthMethods.has(bySession) && !r.DisableSession.has(r.method)
+	returnsToPage := r.LoginAction == "" && r.login != nil && startsSession
+	if returnsToPage || (r.LoginAction == "redirect" && r.login != nil) {
+		r.markLoginDone() // before the session, which gets the room that is left for cookies
+		r.extendLoginCookie()
+	}
+
+	if startsSession {
 		// Failing to start a session is fatal only for a browser login. Other callers send their
 		// credential with every request.
 		if err := r.startSession(id); err != nil && r.method == byCode {
@@ -257,10 +274,12 @@ func (r *request) admitIdentity(id *identity, consumer *entity.Consumer, groups 
 	}
 	r.setUpstreamHeaders(id)
 
-	if r.LoginAction != "upstream" && r.LoginMethods.has(r.method) {
+	switch {
+	case returnsToPage:
+		return r.sendBack(r.returnURL())
+	case (r.LoginAction == "redirect" || r.LoginAction == "response") && r.LoginMethods.has(r.method):
 		return r.respondToLogin(id)
-	}
-	if r.login != nil {
+	case r.login != nil:
 		r.restoreRequest()
 	}
 	return nil

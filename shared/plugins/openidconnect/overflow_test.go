@@ -95,8 +95,9 @@ func TestChunkedCookieOfEarlierRelease(t *testing.T) {
 	value := "s~" + cipher.SealJSON(object{"i": "id", "a": "default", "c": "app", "b": now, "r": now, "t": now, "l": now}, associated+"session session") +
 		".s~" + cipher.Seal(tokens.Bytes(), associated+"tokens id")
 	cookies := cookieJar{"session": value[:3800], "session_2": value[3800:]}
+	const stored = `"session_secret":"s","session_cookie_name":"session"`
 	for _, want := range []int{2, 1, 1} { // the first update of the session moves its tokens to a record
-		assertEqual(t, p.gateway(`"session_secret":"s"`).withCookies(cookies).expect(200, home).Upstream.Get("Authorization"), "Bearer "+token)
+		assertEqual(t, p.gateway(stored).withCookies(cookies).expect(200, home).Upstream.Get("Authorization"), "Bearer "+token)
 		assertEqual(t, len(cookies), want)
 		p.advanceClock(60)
 	}

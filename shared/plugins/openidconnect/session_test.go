@@ -55,10 +55,10 @@ func TestForeignSessionsAreRefused(t *testing.T) {
 		p.gateway(`"auth_methods":["session"],`+config).withCookies(maps.Clone(g.jar)).expect(401, home)
 	}
 	g.withCookies(other).login(200, home)
-	head, _, _ := strings.Cut(g.jar["session"], ".")
-	_, tokens, _ := strings.Cut(other["session"], ".")
-	for _, value := range []string{head, head + "." + tokens, g.jar["session"] + "A"} {
-		g.withCookies(cookieJar{"session": value}).expect(302, home)
+	head, _, _ := strings.Cut(g.jar["sluice_session"], ".")
+	_, tokens, _ := strings.Cut(other["sluice_session"], ".")
+	for _, value := range []string{head, head + "." + tokens, g.jar["sluice_session"] + "A"} {
+		g.withCookies(cookieJar{"sluice_session": value}).expect(302, home)
 	}
 	g.prepare = func(x *pdk.Exchange) { x.Workspace = "other" }
 	g.expect(302, home)
@@ -79,9 +79,9 @@ func TestSessionOptions(t *testing.T) {
 	g.login(200, home)
 	p.key = newKey()
 	p.gateway(`"reverify":true,"unauthorized_destroy_session":false`).withCookies(g.jar).expect(302, home)
-	p.gateway(`"roles_required":["a"],"forbidden_destroy_session":false`).withCookies(g.jar).expect(403, home)
-	g.expect(200, home)
 	p.gateway(`"roles_required":["a"]`).withCookies(g.jar).expect(403, home)
+	g.expect(200, home)
+	p.gateway(`"roles_required":["a"],"forbidden_destroy_session":true`).withCookies(g.jar).expect(403, home)
 	g.expect(302, home)
 }
 
@@ -159,7 +159,7 @@ func TestLogout(t *testing.T) {
 
 			assertContains(t, a.expect(302, logout).Get("Location"),
 				"/end_session?client_id=app&id_token_hint=ey", "post_logout_redirect_uri=http%3A%2F%2Fapp.test")
-			assertEqual(t, a.jar["session"], "")
+			assertEqual(t, a.jar["sluice_session"], "")
 			assertEqual(t, p.expectCalls("/revocation", 2*i+2).Form.Has("t"), true)
 			copied.expect(302, home)
 			b.expect(401, token)

@@ -39,6 +39,10 @@ func unsafeDefaults39() map[string]any {
 	defaults["acme.config.storage_config.redis.ssl_verify"] = false
 	defaults["azure-functions.config.https_verify"] = false
 	defaults["ldap-auth.config.verify_ldap_host"] = false
+	defaults["openid-connect.config.forbidden_destroy_session"] = true
+	defaults["openid-connect.config.login_tokens"] = []any{"id_token"}
+	defaults["openid-connect.config.preserve_query_args"] = false
+	defaults["openid-connect.config.session_cookie_name"] = "session"
 	return defaults
 }
 

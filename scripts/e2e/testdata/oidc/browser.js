@@ -70,8 +70,8 @@ async function loginAndOut(route) {
   }
   await page.click('button[value=yes]')
   await page.waitForURL(`${first}/bye`)
-  const copied = await fetch(`${first}/${route}`, { headers: { cookie }, redirect: 'manual' })
-  assert.equal(copied.status, 302, 'a copy of the cookie is useless after the logout')
+  const copied = await fetch(`${first}/${route}`, { headers: { cookie } })
+  assert.equal(copied.status, 401, 'a copy of the cookie is useless after the logout')
 }
 
 async function signIn(tab, user, consent = true) {
@@ -106,11 +106,10 @@ async function largeLoginBesideFetches() {
   }
   await tab.goto(`${nginx}/app/logout`)
   await tab.waitForSelector('button[value=yes]')
-  assert.ok(!(await tab.context().cookies(nginx)).some((c) => c.name === 'session'))
+  assert.ok(!(await tab.context().cookies(nginx)).some((c) => c.name === 'sluice_session'))
 }
 
-// Returns the response headers of a page load. fetch() always sends Sec-Fetch-Mode: cors, which marks a
-// subresource, and the login cookies of subresources share 32 names.
+// Returns the response headers of a page load. fetch() always sends Sec-Fetch-Mode: cors, which gets 401.
 async function navigate(url) {
   const [response] = await once(get(url, { headers: { accept: 'text/html', 'sec-fetch-mode': 'navigate' } }), 'response')
   response.resume()
