@@ -78,6 +78,8 @@ var howToSetups = map[string]func(h *howTo){
 		h.replace("CLIENT_ID=gateway CLIENT_SECRET=change-me", "CLIENT_ID=client_secret_basic CLIENT_SECRET="+oidcSecret)
 		h.replace("client_id: [gateway]", "client_id: [client_secret_basic]")
 	},
+	// TestSingleSignOn logs in.
+	"single-sign-on": func(h *howTo) { h.replace("https://keycloak.example.com/realms/demo", newOIDCSetup(h.t, false).issuer) },
 }
 
 // countPerYear turns a page's monthly quotas into yearly ones.

@@ -1,4 +1,4 @@
-// An OpenID provider for auth_openidconnect_test.go. Any username logs in, with any password.
+// An OpenID provider for the end-to-end tests. Any username logs in, with any password.
 import { generateKeyPairSync, randomUUID, X509Certificate } from 'node:crypto'
 import http from 'node:http'
 import https from 'node:https'
@@ -7,6 +7,7 @@ import Provider from 'oidc-provider'
 const { port, tlsPort, cert, key, clientKey, secret, redirects } = JSON.parse(process.env.SETTINGS)
 const signingKey = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ format: 'jwk' })
 const groups = Array.from({ length: 200 }, () => randomUUID())
+const members = { manager: groups, operator: ['/platform'], ann: ['staff', 'developers'], bob: ['staff'], brief: ['staff'] }
 const peer = (ctx) => ctx.socket.getPeerX509Certificate?.()
 
 // Each client is named after its authentication method.
@@ -35,12 +36,12 @@ const provider = new Provider(`http://localhost:${port}`, {
   enabledJWA: { clientAuthSigningAlgValues: ['HS256', 'HS512', 'RS256'] },
   cookies: { keys: [secret] },
   claims: { openid: ['sub', 'groups'], email: ['email'] },
-  findAccount: (_, id) => ({ accountId: id, claims: () => ({ sub: id, email: `${id}@example.test`, groups: { manager: groups, operator: ['/platform'] }[id] ?? [] }) }),
+  findAccount: (_, id) => ({ accountId: id, claims: () => ({ sub: id, email: `${id}@example.test`, groups: members[id] ?? [] }) }),
   scopes: ['openid', 'offline_access', 'read'],
   pkce: { required: () => true },
   issueRefreshToken: () => true,
   rotateRefreshToken: true,
-  ttl: { AccessToken: (_, token) => (token.clientId === 'none' ? 2 : 600) },
+  ttl: { AccessToken: (_, token) => (token.clientId === 'none' ? 2 : token.accountId === 'brief' ? 5 : 600) },
   features: {
     clientCredentials: { enabled: true },
     introspection: { enabled: true },
