@@ -307,7 +307,8 @@ func TestFormat(t *testing.T) {
 		x.Request.Header.Set("X-Forwarded-For", "192.0.2.1")
 		x.Request.SaveLogHeader()
 		x.Request.Header.Set("X-Forwarded-For", "192.0.2.7")
-		x.Request.Header.Set("Authorization", "basic "+base64.StdEncoding.EncodeToString([]byte("jo:secret")))
+		x.Request.Header.Set("Authorization", "basic "+base64.StdEncoding.EncodeToString([]byte("claimed:secret")))
+		x.LabelCaller("jo")
 		l.Write(x)
 		if err := l.Close(); err != nil {
 			t.Fatal(err)

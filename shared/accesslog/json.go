@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"encoding/hex"
 	"strconv"
 
 	"github.com/sluice-gateway/sluice/shared/internal/jsonstring"
@@ -32,11 +33,13 @@ var (
 		{name: "bytes_received", value: ops.Lookup("request_length"), isNumber: true},
 		{name: "bytes_sent", value: ops.Lookup("bytes_sent"), isNumber: true},
 		{name: "request_id", value: ops.Lookup("request_id")},
+		{name: "trace_id", value: traceID},
 		{name: "revision", value: func(x *pdk.Exchange) (string, bool) { return x.Text.Int(int64(x.Revision)), x.Revision > 0 }, isNumber: true},
 		{name: "workspace", value: ops.Lookup("sluice_workspace")},
 		{name: "route", value: ops.Lookup("sluice_route")},
 		{name: "service", value: ops.Lookup("sluice_service")},
 		{name: "consumer", value: ops.Lookup("sluice_consumer")},
+		{name: "caller", value: verifiedCaller},
 		{name: "upstream_addr", value: ops.Lookup("upstream_addr")},
 		{name: "upstream_status", value: ops.Lookup("upstream_status")},
 		{name: "upstream_response_time", value: ops.Lookup("upstream_response_time")},
@@ -44,6 +47,14 @@ var (
 		{name: "reason", value: ops.Lookup("sluice_reason")},
 	}
 )
+
+func traceID(x *pdk.Exchange) (string, bool) {
+	id := &x.Trace.TraceID
+	if id.IsZero() {
+		return "", false
+	}
+	return x.Text.Commit(hex.AppendEncode(x.Text.Reserve(2*len(id)), id[:])), true
+}
 
 // appendJSONLine appends an entry in the format json. A template with escape=json would not always be valid:
 // as in nginx, it copies invalid UTF-8, and $status can be 000.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/pdk/ops"
 	"github.com/sluice-gateway/sluice/shared/pdk/record"
 	"github.com/sluice-gateway/sluice/shared/percpu"
 )
@@ -38,9 +37,8 @@ func (w *formatter) appendDefaultLine(b []byte, x *pdk.Exchange) []byte {
 }
 
 func (w *formatter) appendRequest(b []byte, x *pdk.Exchange) []byte {
-	user, _ := ops.Variable(x, "remote_user")
 	b = append(b, " - "...)
-	b = appendOrDash(b, user)
+	b = appendOrDash(b, x.CallerLabel())
 	b = append(b, " ["...)
 	b = w.appendTime(b, x.Done)
 	b = append(b, `] "`...)

@@ -104,10 +104,18 @@ var streamVariables = map[string]ops.Value{
 	"session_time":   ops.Lookup("request_time"),
 }
 
+// verifiedCaller is $remote_user in a log. Unlike nginx's, it is never a name that the client only claims.
+func verifiedCaller(x *pdk.Exchange) (string, bool) {
+	label := x.CallerLabel()
+	return label, label != ""
+}
+
 // variableScope resolves variable names in an nginx block. It tries the block's map directives first, then the
 // built-in variables.
 type variableScope struct {
 	stream bool
+	// inLog is set in the format and the condition of an access log.
+	inLog bool
 	// logged is set if the values are written to a log, and so are masked.
 	logged bool
 	maps   []settings.Definition
@@ -137,6 +145,10 @@ func (s variableScope) lookup(name string) (templatePart, error) {
 
 	if value := streamVariables[name]; value != nil && s.stream {
 		return templatePart{value: value}, nil
+	}
+
+	if name == "remote_user" && s.inLog {
+		return templatePart{value: verifiedCaller}, nil
 	}
 
 	if name == "geoip2_country_code" || name == "geoip2_city_country_code" { // as in ingress-nginx

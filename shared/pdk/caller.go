@@ -16,6 +16,8 @@ type caller struct {
 	key       string
 	nameStart int32
 	unknown   bool
+	// label is what LabelCaller received.
+	label string
 	// anonymous is the consumer that AuthenticateAnonymous received.
 	anonymous *entity.Consumer
 	// verified holds the values that MarkVerified received.
@@ -48,6 +50,7 @@ func (x *Exchange) NameCaller(authority, name string) {
 	x.caller.key = key
 	x.caller.nameStart = int32(len(key) - len(name))
 	x.DistinguishCaller("name", key)
+	x.LabelCaller(x.CallerName())
 }
 
 func (x *Exchange) qualifiedName(authority, name string) string {
@@ -159,6 +162,7 @@ func (x *Exchange) keepCaller() {
 func (c caller) clone() caller {
 	c.attributes = strings.Clone(c.attributes)
 	c.key = strings.Clone(c.key)
+	c.label = strings.Clone(c.label)
 	clear(c.verified[:])
 	return c
 }

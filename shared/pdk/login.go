@@ -115,4 +115,5 @@ func (x *Exchange) AdoptCaller(c *Caller) {
 		x.caller.key = c.details.key
 		x.caller.nameStart = c.details.nameStart
 	}
+	x.LabelCaller(c.details.label)
 }

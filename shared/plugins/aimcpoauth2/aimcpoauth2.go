@@ -112,6 +112,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) error {
 		return err
 	}
 
+	x.LabelCaller(id.label)
 	consumer, groups, err := p.findConsumer(x, id)
 	if err != nil {
 		return err

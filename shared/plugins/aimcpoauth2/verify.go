@@ -26,6 +26,7 @@ type identity struct {
 	validity    idp.Validity
 	credential  pdk.Credential
 	distinction string
+	label       string
 	consumer    string
 	groups      []string
 	headers     []pdk.Field
@@ -156,6 +157,7 @@ func (p *plugin) newIdentity(token, claims string) (*identity, error) {
 	}
 
 	id.credential, id.distinction = idp.Caller(token, cmp.Or(p.Introspection, p.MTLSIntrospection), claims)
+	id.label = idp.Label(token, claims)
 	id.credential.Key = idp.HeaderValue(idp.FindClaim(p.CredentialClaim, claims))
 	id.credential.ID = cmp.Or(id.credential.Key, id.credential.ID)
 

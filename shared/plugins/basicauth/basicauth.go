@@ -193,6 +193,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 		return unauthorized.WithReason("the credential's consumer does not exist"), nil
 	}
 	auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.Username, Secret: password, Entity: c})
+	x.LabelCaller(c.Username)
 	return auth.Failure{}, nil
 }
 

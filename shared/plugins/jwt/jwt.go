@@ -4,6 +4,7 @@
 package jwt
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -126,6 +127,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			Token:   strings.Clone(text),
 			Value:   token,
 			Expires: token.cacheUntil(x.Start),
+			Bytes:   len(token.user),
 			Cheap:   true,
 		})
 	}
@@ -144,7 +146,18 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			WithReason("the credential's consumer does not exist"), nil
 	}
 	auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.Key, Token: text, Entity: c})
+	x.LabelCaller(token.label(x, consumer))
 	return auth.Failure{}, nil
+}
+
+// label returns the token's user after the consumer that vouches for it, such as "auth0/alice", or "" if the token
+// names nobody else. A consumer that signs its own tokens can put any name into them.
+func (t *verifiedToken) label(x *pdk.Exchange, consumer *entity.Consumer) string {
+	switch t.user {
+	case "", t.credential.Key, consumer.Username, consumer.CustomID, consumer.ID:
+		return ""
+	}
+	return x.Text.Concat(cmp.Or(consumer.Username, consumer.CustomID, consumer.ID), "/", t.user)
 }
 
 // findToken returns the request's token and the number of distinct tokens found.

@@ -20,6 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
 	"github.com/sluice-gateway/sluice/shared/pemdata"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
@@ -30,6 +31,8 @@ var algorithmAliases = map[string]string{"ESP256": "ES256", "ESP384": "ES384", "
 type verifiedToken struct {
 	credential *Credential
 	exp, nbf   timeClaim
+	// user is whom the claims name, or "".
+	user string
 }
 
 // cacheUntil returns the Unix time until which the token is worth keeping: its expiry, or at most an hour.
@@ -96,7 +99,8 @@ func (p *plugin) verify(x *pdk.Exchange, text string) (v verifiedToken, _ refusa
 	if !signed.matches(key) {
 		return v, refusal{"Invalid signature", p.describeSignature(t, c, signed)}
 	}
-	return verifiedToken{credential: c, exp: claims.exp, nbf: claims.nbf}, refusal{}
+	user := strings.Clone(idp.Label(text, claims.object))
+	return verifiedToken{credential: c, exp: claims.exp, nbf: claims.nbf, user: user}, refusal{}
 }
 
 // signedText is a token's header and claims, and their signature.
@@ -112,6 +116,8 @@ func isHMAC(algorithm string) bool { return strings.HasPrefix(algorithm, "HS") }
 
 // segmentFields holds the fields of a token's header or claims that the plugin reads.
 type segmentFields struct {
+	// object is the whole segment as JSON.
+	object   string
 	key      gjson.Result
 	alg      string
 	exp, nbf timeClaim
@@ -125,6 +131,7 @@ func (m *segmentFields) decode(segment, keyName string) bool {
 	}
 
 	object := gjson.ParseBytes(b)
+	m.object = object.Raw
 	object.ForEach(func(name, value gjson.Result) bool {
 		if name.Str == keyName {
 			m.key = value

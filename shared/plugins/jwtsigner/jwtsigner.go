@@ -130,6 +130,9 @@ func (p *plugin) replaceTokens(x *pdk.Exchange) error {
 	tokens := make([]presented, 0, 2)
 	for _, k := range p.kinds {
 		t, err := k.verifier.verify(x, p.cache, k.scope.With(x.Workspace))
+		if t != nil && len(tokens) == 0 && idp.IsAuthentic(err) {
+			x.LabelCaller(t.label)
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", k.name, err)
 		}
@@ -175,6 +178,7 @@ func identify(x *pdk.Exchange, tokens []presented) error {
 		idp.Admit(x, nil, tokens[0].credential)
 	case x.CallerAnonymous() && tokens[0].credential.ID != "":
 		x.NameCaller(tokens[0].credential.Authority, tokens[0].credential.ID)
+		x.LabelCaller(tokens[0].label)
 	}
 	return nil
 }

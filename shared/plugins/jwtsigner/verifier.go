@@ -50,6 +50,7 @@ type token struct {
 	claims      string
 	credential  pdk.Credential
 	distinction string
+	label       string
 	consumers   []consumerName
 	periods     []idp.Validity
 	refusal     error
@@ -86,7 +87,7 @@ func (v *verifier) configure(env pdk.Env, c config, kind string) error {
 // hasIssuer reports whether the config says how to verify this token.
 func (v *verifier) hasIssuer() bool { return v.JWKSURI != "" || v.Endpoint != "" }
 
-// verify returns the request's token, or nil if it is optional and absent.
+// verify returns the request's token, or nil if it is optional and absent. It also returns one that only its claims make it refuse.
 func (v *verifier) verify(x *pdk.Exchange, cache *idp.Cache[token], scope tokencache.Scope) (*token, error) {
 	h := &x.Request.Header
 	raw, isBearer := idp.CutBearer(h.Get(h.ResolveName(v.Header.name)))
@@ -144,6 +145,7 @@ func (v *verifier) load(x *pdk.Exchange, raw string) (entry idp.Entry[token], er
 	}
 	v.jwtRules.nameConsumer(t, t.claims)
 	t.credential, t.distinction = idp.Caller(raw, server, response, t.claims)
+	t.label = idp.Label(raw, response, t.claims)
 
 	bytes := tokencache.SizeOf[token](raw, response, t.claims, t.distinction, t.credential.Authority)
 	bytes += signatureBytes + base64.RawURLEncoding.EncodedLen(len(t.claims)) // t.signed

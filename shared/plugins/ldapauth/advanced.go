@@ -115,6 +115,7 @@ func (a *advancedPlugin) authorize(x *pdk.Exchange, username, password string) (
 	if u.refusal != "" {
 		return a.unauthorized.WithReason(u.refusal), nil
 	}
+	x.LabelCaller(username)
 	if !u.authorized {
 		why := reason.Format(&x.Text, "the user is not in groups_required, which has %v; the groups of %v directly below %v are %v",
 			a.c.GroupsRequired, reason.Unverified(username), cmp.Or(a.c.GroupBaseDN, a.BaseDN), u.groups)

@@ -130,6 +130,7 @@ func (p *plugin) bind(x *pdk.Exchange, username, password string) (auth.Failure,
 		return p.unauthorized.WithReason(refusal), err
 	}
 	auth.Succeed(x, nil, pdk.Credential{ID: p.credentialID(username), Authority: p.authority, Key: username})
+	x.LabelCaller(username)
 	x.DistinguishCaller("ldap", username) // an attribute may be case-sensitive, and the upstream sees the spelling
 	return auth.Failure{}, nil
 }

@@ -89,6 +89,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	}
 
 	if p.SkipConsumer {
+		x.LabelCaller(id.label())
 		x.Request.Header.Set(headerDN, id.dn)
 		if id.sanHeader != "" {
 			x.Request.Header.Set(headerSAN, id.sanHeader)
@@ -148,6 +149,7 @@ func (p *plugin) findConsumer(x *pdk.Exchange, id *identity) (*entity.Consumer, 
 			return consumer, pdk.Credential{ID: name, Authority: id.ca, Key: name}
 		}
 	}
+	x.LabelCaller(id.label()) // the default consumer stands for many clients
 	return auth.ConsumerBy(x, p.DefaultConsumer, "id", "username"), pdk.Credential{ID: cmp.Or(id.dn, id.sanHeader), Authority: id.ca}
 }
 

@@ -38,6 +38,14 @@ type identity struct {
 	refusal string
 }
 
+// label returns the name under which logs show the client.
+func (id *identity) label() string {
+	if id.commonName == "" && len(id.names) > 0 {
+		return cmp.Or(id.names[0], id.dn)
+	}
+	return cmp.Or(id.commonName, id.dn)
+}
+
 // bytes estimates the memory of an identity.
 func (id *identity) bytes() int {
 	lists := tokencache.SizeOfList(id.names) + tokencache.SizeOfList(id.lookupKeys)

@@ -1,6 +1,7 @@
 package nginxdirectives
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"net/http"
@@ -116,6 +117,9 @@ func (p *plugin) checkClient(x *pdk.Exchange) error {
 	}
 
 	subject, _ := subjectDN(x)
+	if v.err == nil && len(q.ClientChain) > 0 {
+		x.LabelCaller(cmp.Or(q.ClientChain[0].Subject.CommonName, subject))
+	}
 	if match, err := p.clients.subject.Search(subject); err != nil || match == nil {
 		return x.WithReason("the certificate's subject does not match").Fail(http.StatusForbidden, "client certificate unauthorized")
 	}

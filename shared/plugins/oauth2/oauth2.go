@@ -231,6 +231,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 
 	auth.Succeed(x, consumer, pdk.Credential{ID: client.ID, ConsumerID: consumer.ID, Key: client.ClientID, Secret: text, Entity: client})
 	// The consumer is the application, which acts for many users.
+	x.LabelCaller(token.AuthenticatedUserID)
 	x.DistinguishCaller(headerUserID, token.AuthenticatedUserID)
 	x.DistinguishCaller(headerScope, token.Scope)
 	setOrDel(&x.Request.Header, headerScope, token.Scope)

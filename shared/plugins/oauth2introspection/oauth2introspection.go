@@ -64,6 +64,7 @@ type identity struct {
 	validity    idp.Validity
 	credential  pdk.Credential
 	distinction string
+	label       string
 	consumer    string
 	headers     []pdk.Field
 }
@@ -142,6 +143,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) error {
 		field = "custom_id"
 	}
 	idp.Admit(x, auth.ConsumerBy(x, id.consumer, field), id.credential)
+	x.LabelCaller(id.label)
 	x.DistinguishCaller("claims", id.distinction)
 	for _, f := range id.headers {
 		x.Request.Header.Set(f.Name, f.Value)
@@ -206,6 +208,7 @@ func (p *plugin) newIdentity(token, claims string) (*identity, error) {
 	notBefore, notBeforeErr := idp.TimeClaim(claims, "nbf")
 	id := &identity{validity: idp.Validity{NotBefore: notBefore, Expires: expires}, consumer: gjson.Get(claims, p.ConsumerBy).String()}
 	id.credential, id.distinction = idp.Caller(token, p.URL, claims)
+	id.label = idp.Label(token, claims)
 	for i, name := range p.forwardedClaims {
 		if value := idp.HeaderValue(idp.FindClaim([]string{name}, claims)); value != "" {
 			id.headers = append(id.headers, pdk.Field{Name: p.claimHeaders[i], Value: value})

@@ -84,9 +84,16 @@ func (r *request) checkTimes(id *identity) error {
 // authorize checks that an identity may access the route. It returns the matching consumer, if any, and
 // the consumer groups if the claims name some.
 func (r *request) authorize(id *identity) (*entity.Consumer, []*entity.ConsumerGroup, error) {
-	if err := cmp.Or(r.checkTimes(id), r.checkProofOfPossession(id), id.forbidden); err != nil {
+	if err := cmp.Or(r.checkTimes(id), r.checkProofOfPossession(id)); err != nil {
 		return nil, nil, err
 	}
+	if idp.IsAuthentic(id.forbidden) {
+		r.x.LabelCaller(id.label)
+	}
+	if id.forbidden != nil {
+		return nil, nil, id.forbidden
+	}
+
 	consumer := r.findConsumer(id)
 	if consumer == nil && len(r.ConsumerClaims) > 0 && !r.ConsumerOptional {
 		return nil, nil, idp.NoConsumer(id.consumerNames, r.ConsumerBy)

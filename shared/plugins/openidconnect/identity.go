@@ -56,6 +56,7 @@ type identity struct {
 	consumerGroupNames  []string
 
 	credential           pdk.Credential
+	label                string
 	claimsDigest         string
 	groups               []string
 	upstream, downstream []pdk.Field
@@ -162,6 +163,7 @@ func (r *request) completeIdentity(id *identity) (*identity, error) {
 	if id.Method != byKongOAuth2 {
 		id.credential.Authority = idp.Authority(r.provider.Issuer, id.Introspection, id.accessClaims, id.idClaims)
 	}
+	id.label = idp.Label(id.Access, id.Introspection, id.accessClaims, id.idClaims, id.userInfo)
 	// The ID token counts only if the access token is opaque, so that a login and its bearer token are one caller.
 	id.claimsDigest = auth.ClaimsDigest(id.Introspection, cmp.Or(id.accessClaims, id.idClaims), id.userInfo)
 	id.upstream = applyRules(r.upstreamRules, id)

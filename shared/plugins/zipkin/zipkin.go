@@ -160,6 +160,7 @@ func (p *plugin) startTrace(x *pdk.Exchange) (t *trace, c propagation.Context, f
 		t.size = p.TraceIDByteCount
 		clear(t.id[:len(t.id)-t.size])
 	}
+	x.Trace.TraceID = t.id // for the logs
 
 	t.parent = c.Span
 	if c.Shared {

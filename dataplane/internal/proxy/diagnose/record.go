@@ -95,6 +95,7 @@ func (rec *Recorder) Record(x *pdk.Exchange, f *Facts, failure int) {
 		Host:     q.Host,
 		Path:     recordedPath(q),
 		Client:   q.Client.Addr(),
+		Caller:   x.CallerLabel(),
 		SNI:      q.SNI,
 		Port:     q.Local.Port(),
 		Plugin:   requestlog.Ref{ID: e.PluginID, Name: e.Plugin},

@@ -33,7 +33,8 @@ const (
 	maxError   = 96
 	// maxUpstreamPath is the length at which MaskPath stops.
 	maxUpstreamPath = 128
-	// MaxReason is the length at which a reason is cut. It also gets the room of the tries that a record lacks.
+	// MaxReason is the length at which a reason is cut. It also gets the room of the tries that a record lacks, and
+	// shares its room with the caller's name.
 	MaxReason = 256
 	// maxText is the limit of all strings together. RuleMatches gets the room that the others leave.
 	maxText = 3 << 10
@@ -52,6 +53,8 @@ type Record struct {
 	Status, GRPCStatus int
 	Method, Host, Path string
 	Client             netip.Addr
+	// Caller is the verified caller's name, or "".
+	Caller string
 	// SNI is the TLS server name, if the client sent one.
 	SNI string
 	// Port is the port of the listener.
@@ -93,7 +96,8 @@ type Try struct {
 // eachString calls fn with each string that can refer to a request's memory, and its length limit.
 func (r *Record) eachString(fn func(s *string, limit int)) {
 	fn(&r.ID, maxID)
-	fn(&r.Reason, MaxReason+(MaxTries-r.NumTries)*(maxAddress+maxError))
+	fn(&r.Caller, maxName)
+	fn(&r.Reason, MaxReason-len(r.Caller)+(MaxTries-r.NumTries)*(maxAddress+maxError))
 	fn(&r.Method, maxMethod)
 	fn(&r.Host, maxHost)
 	fn(&r.SNI, maxHost)
@@ -177,7 +181,7 @@ func (r *Record) encode() ([]byte, error) {
 		"id": r.ID, "started_at": r.Start.UnixMilli(), "revision": r.Revision,
 		"outcome": r.Outcome, "source": r.Source, "reason": r.Reason, "status": r.Status, "grpc_status": nullIfZero(r.GRPCStatus),
 		"protocol": r.Protocol, "scheme": r.Scheme, "method": r.Method, "host": r.Host, "path": r.Path, "client_ip": client,
-		"sni": nullIfZero(r.SNI), "port": nullIfZero(r.Port), "tool": nullIfZero(r.Tool),
+		"sni": nullIfZero(r.SNI), "port": nullIfZero(r.Port), "tool": nullIfZero(r.Tool), "caller": nullIfZero(r.Caller),
 		"workspace": nullIfZero(r.Workspace), "route": nullIfZero(r.Route), "service": nullIfZero(r.Service),
 		"consumer": nullIfZero(r.Consumer), "plugin": nullIfZero(r.Plugin), "upstream_path": nullIfZero(r.UpstreamPath), "tries": tries,
 		"timings": object{"total_ms": milliseconds(r.Total), "gateway_ms": milliseconds(r.Gateway), "upstream_ms": milliseconds(r.Upstream)},

@@ -152,10 +152,25 @@ type Query struct {
 	Workspace *string `json:"workspace"`
 	// Since is the earliest start, in Unix milliseconds.
 	Since int64 `json:"since"`
+	// Until is the latest start. Nil selects all.
+	Until *Until `json:"until"`
 	// Limit is the most records to return. It is required.
 	Limit int `json:"limit"`
 	// ConsumerSearch selects by a part of the consumer's name. Nil selects all.
 	ConsumerSearch *ConsumerSearch `json:"consumer_search"`
+}
+
+// Until selects the requests that started at or before a time.
+type Until struct {
+	// Time is in Unix milliseconds.
+	Time int64 `json:"time"`
+	// Limit replaces all other limits. The control plane raises those for older nodes, which ignore the time.
+	Limit int `json:"limit"`
+}
+
+func (q *Query) matchesTime(start time.Time) bool {
+	ms := start.UnixMilli()
+	return ms >= q.Since && (q.Until == nil || ms <= q.Until.Time)
 }
 
 // ConsumerSearch selects the requests of every consumer whose name contains a text, or whose ID equals it.
@@ -171,7 +186,7 @@ func (s *ConsumerSearch) matches(consumer Ref) bool {
 }
 
 func (q *Query) matches(r *Record) bool {
-	return (q.ID == "" || q.ID == r.ID) && q.matchesOutcome(r) && r.Start.UnixMilli() >= q.Since &&
+	return (q.ID == "" || q.ID == r.ID) && q.matchesOutcome(r) && q.matchesTime(r.Start) &&
 		(q.Trace == "" || slices.Contains(r.Traces, q.Trace)) &&
 		r.Route.matches(q.Route) && r.Service.matches(q.Service) && r.Consumer.matches(q.Consumer) && q.ConsumerSearch.matches(r.Consumer) &&
 		(q.Workspace == nil || (r.Route.ID != "" && r.Workspace.ID == *q.Workspace)) &&
@@ -197,6 +212,9 @@ func (b *Buffer) Find(q *Query) []*Record {
 	limit := q.Limit
 	if q.ConsumerSearch != nil {
 		limit = q.ConsumerSearch.Limit
+	}
+	if q.Until != nil {
+		limit = q.Until.Limit
 	}
 
 	found := []*Record{}

@@ -64,6 +64,7 @@ func TestFind(t *testing.T) {
 		`{}`: "4321", `{"limit":2}`: "43", `{"id":"2"}`: "2", `{"route":"a"}`: "2", `{"route":"b-name"}`: "3", `{"route":"x"}`: "",
 		`{"service":"orders"}`: "4", `{"consumer":"u"}`: "4", `{"outcome":"refused"}`: "31", `{"statuses":[[401,401],[500,599]]}`: "32",
 		`{"workspace":""}`: "32", `{"workspace":"w"}`: "4", `{"since":1800000000003}`: "43",
+		`{"until":{"time":1800000000003,"limit":2}}`: "32", `{"since":1800000000002,"until":{"time":1800000000002,"limit":9}}`: "2",
 		`{"consumer_search":{"text":"lic","limit":1}}`: "4", `{"consumer_search":{"text":"u","limit":1}}`: "4",
 		`{"consumer_search":{"text":"bob","limit":1}}`: "", `{"consumer_search":{"text":"lic","limit":0}}`: "",
 	} {
