@@ -81,6 +81,7 @@ func requestSchema() openapi.Schema {
 		"route":         named,
 		"service":       named,
 		"consumer":      named,
+		"caller":        text,
 		"plugin":        named,
 		"upstream_path": text,
 		"tool":          text,

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 )
 
@@ -34,7 +35,9 @@ type requestQuery struct {
 	Workspace *string `json:"workspace,omitempty"`
 	// Since is the earliest start, in Unix milliseconds.
 	Since int64 `json:"since,omitempty"`
-	Limit int   `json:"limit"`
+	// Until is the latest start.
+	Until *latestStart `json:"until,omitempty"`
+	Limit int          `json:"limit"`
 	// ConsumerSearch selects by a part of the consumer's name.
 	ConsumerSearch *consumerSearch `json:"consumer_search,omitempty"`
 }
@@ -54,8 +57,47 @@ func (s *consumerSearch) matches(id, name string) bool {
 	return s == nil || s.Text == id || strings.Contains(strings.ToLower(name), s.Text)
 }
 
+// latestStart selects the requests that started at or before a time. Nodes up to 0.11 ignore it, and are treated
+// as for a consumerSearch.
+type latestStart struct {
+	// Time is in Unix milliseconds.
+	Time int64 `json:"time"`
+	// Limit replaces all other limits on the nodes that obey Time.
+	Limit int `json:"limit"`
+}
+
+func (u *latestStart) matches(start int64) bool { return u == nil || start <= u.Time }
+
+// newestFilter describes the query's filter that the most nodes ignore, or returns "" if all obey the query.
+func (q *requestQuery) newestFilter() string {
+	switch {
+	case q.Until != nil:
+		return "by time"
+	case q.ConsumerSearch != nil:
+		return "by a part of a name"
+	}
+	return ""
+}
+
+// widenForOlderNodes makes the nodes that ignore a filter send up to unfiltered requests. The others keep the limit.
+func (q *requestQuery) widenForOlderNodes(unfiltered int) {
+	limit := q.Limit
+	raised := max(limit, unfiltered)
+	if q.Until != nil {
+		q.Until = &latestStart{Time: q.Until.Time, Limit: limit}
+		q.Limit = raised
+	}
+	if q.ConsumerSearch != nil {
+		q.ConsumerSearch = &consumerSearch{Text: q.ConsumerSearch.Text, Limit: q.Limit}
+		q.Limit = raised
+	}
+}
+
 // wanted returns how many matching requests the query asks of each node.
 func (q *requestQuery) wanted() int {
+	if q.Until != nil {
+		return q.Until.Limit
+	}
 	if q.ConsumerSearch != nil {
 		return q.ConsumerSearch.Limit
 	}
@@ -72,6 +114,9 @@ func parseRequestQuery(query url.Values) (requestQuery, error) {
 		if problem != "" {
 			return q, rest.NewError(http.StatusBadRequest, name+": "+problem)
 		}
+	}
+	if !q.Until.matches(q.Since) {
+		return q, rest.NewError(http.StatusBadRequest, "since: expected a time that is not after until")
 	}
 	return q, nil
 }
@@ -95,6 +140,18 @@ func (q *requestQuery) set(name, value string) (problem string) {
 		}
 		recorded := strings.ToValidUTF8(value[:min(len(value), maxRecordedName)], "")
 		q.ConsumerSearch = &consumerSearch{Text: strings.ToLower(recorded)}
+	case "since":
+		at, err := audit.ParseTime(value)
+		if err != nil {
+			return err.Error()
+		}
+		q.Since = at.UnixMilli()
+	case "until":
+		at, err := audit.ParseTime(value)
+		if err != nil {
+			return err.Error()
+		}
+		q.Until = &latestStart{Time: at.UnixMilli()}
 	case "trace":
 		if !rest.IsUUID(value) {
 			return "expected the id of a trace"
@@ -141,6 +198,8 @@ var requestParameters = [][2]string{
 		"Nodes of 0.10 and older send at most 3 MiB each for the control plane to filter, and nodes_missing names those that may have more."},
 	{"status", "Filter by statuses or classes, separated by commas, such as 401,5xx."},
 	{"outcome", "Filter by outcome: " + strings.Join(requestOutcomes, ", ") + "."},
+	{"since", "Only requests that started at or after this time: seconds since 1970, or a time such as 2026-01-31T12:00:00Z."},
+	{"until", "Only requests that started at or before this time, in the same forms as since."},
 	{"trace", "Filter by the id from POST /routes/{routes}/trace."},
 	{"limit", "Number of requests to return, newest first, up to 1000. Defaults to 100."},
 }

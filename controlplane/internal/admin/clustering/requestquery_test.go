@@ -23,14 +23,16 @@ type consumerRecord struct {
 	Consumer  map[string]string `json:"consumer"`
 }
 
-// mixedFleet has nodes that know consumerSearch, and older ones that ignore it.
+// mixedFleet has nodes that know all filters, and older ones that ignore some.
 type mixedFleet struct {
 	health.Fleet
 
 	// records has each node's requests, newest first. The first older nodes ignore the search.
 	records [][]consumerRecord
 	older   int
-	sent    int
+	// timeless is how many of the first nodes ignore until. The older ones always do.
+	timeless int
+	sent     int
 }
 
 func (f *mixedFleet) Nodes() []*nodelist.NodeInfo {
@@ -43,10 +45,14 @@ func (f *mixedFleet) Broadcast(_ context.Context, _, _ string, arguments any) (r
 		if node < f.older {
 			q.ConsumerSearch = nil
 		}
+		if node < max(f.older, f.timeless) {
+			q.Until = nil
+		}
 
 		var data []consumerRecord
 		for _, r := range records {
-			if r.StartedAt >= q.Since && len(data) < q.wanted() && q.ConsumerSearch.matches(r.Consumer["id"], r.Consumer["name"]) {
+			inTime := r.StartedAt >= q.Since && q.Until.matches(r.StartedAt)
+			if inTime && len(data) < q.wanted() && q.ConsumerSearch.matches(r.Consumer["id"], r.Consumer["name"]) {
 				data = append(data, r)
 			}
 		}
@@ -59,7 +65,12 @@ func (f *mixedFleet) Broadcast(_ context.Context, _, _ string, arguments any) (r
 
 func (f *mixedFleet) search(t *testing.T, part string, limit int) requestSearch {
 	t.Helper()
-	q, err := parseRequestQuery(url.Values{"consumer_contains": {part}, "limit": {strconv.Itoa(limit)}})
+	return f.query(t, url.Values{"consumer_contains": {part}, "limit": {strconv.Itoa(limit)}})
+}
+
+func (f *mixedFleet) query(t *testing.T, values url.Values) requestSearch {
+	t.Helper()
+	q, err := parseRequestQuery(values)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,6 +107,60 @@ func TestConsumerSearchFindsTheNewestMatchesOfAnyFleet(t *testing.T) {
 		}
 		if !slices.Equal(got, want) || len(s.missing) > 0 {
 			t.Errorf("%d of %q on %d nodes, %d older: found %d, want %d; missing %v", limit, part, nodes, f.older, len(got), len(want), s.missing)
+		}
+	}
+}
+
+func TestTimeRangeFindsTheNewestMatchesOfAnyFleet(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	for range 40 {
+		nodes := 1 + random.IntN(30)
+		f := &mixedFleet{records: make([][]consumerRecord, nodes), older: random.IntN(2), timeless: random.IntN(nodes + 1)}
+		since := random.Int64N(700)
+		until := since + random.Int64N(800)
+		limit := []int{1, 10, 1000}[random.IntN(3)]
+		query := url.Values{"since": {strconv.FormatInt(since, 10)}, "until": {strconv.FormatInt(until, 10)}, "limit": {strconv.Itoa(limit)}}
+		if random.IntN(2) == 0 {
+			query.Set("consumer_contains", "acme")
+		}
+
+		var want []int64
+		for second := int64(1500); second > 0; second-- {
+			name := []string{"acme", "bob"}[random.IntN(2)]
+			node := random.IntN(nodes) * random.IntN(2)
+			f.records[node] = append(f.records[node], consumerRecord{second * 1000, map[string]string{"id": "1", "name": name}})
+			inTime := since <= second && second <= until
+			if inTime && len(want) < limit && strings.Contains(name, query.Get("consumer_contains")) {
+				want = append(want, second*1000)
+			}
+		}
+
+		s := f.query(t, query)
+		var got []int64
+		for _, r := range s.found {
+			got = append(got, r.startedAt)
+		}
+		if !slices.Equal(got, want) || len(s.missing) > 0 {
+			t.Errorf("%v on %d nodes, %d older: found %d, want %d; missing %v", query, nodes, f.timeless, len(got), len(want), s.missing)
+		}
+	}
+}
+
+func TestUntilNamesOlderNodesThatMayHaveMore(t *testing.T) {
+	records := append(slices.Repeat([]consumerRecord{{StartedAt: 2000}}, 600), consumerRecord{StartedAt: 1000})
+	f := &mixedFleet{records: slices.Repeat([][]consumerRecord{records}, 100), timeless: 1}
+
+	s := f.query(t, url.Values{"until": {"1"}})
+	want := []missingNode{{ID: "0", Reason: "its version is too old to search more than its newest 500 requests by time"}}
+	if diff := cmp.Diff(want, s.missing); diff != "" || len(s.found) != 99 || f.sent != 500+99 {
+		t.Errorf("found %d requests, want 99; nodes sent %d, want 599; missing (-want +got):\n%s", len(s.found), f.sent, diff)
+	}
+}
+
+func TestInvalidTimeRangeIsRefused(t *testing.T) {
+	for _, query := range []url.Values{{"since": {"noon"}}, {"until": {"1769860800000"}}, {"since": {"2"}, "until": {"1"}}} {
+		if _, err := parseRequestQuery(query); err == nil {
+			t.Errorf("parseRequestQuery(%v) = nil, want an error", query)
 		}
 	}
 }

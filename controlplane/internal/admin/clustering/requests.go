@@ -29,7 +29,7 @@ const (
 	requestsTimeout = 3 * time.Second
 	// firstRoundRecords bounds the records that all nodes together send in the first round of a search.
 	firstRoundRecords = 10000
-	// unfilteredRecords bounds the records that older nodes together send for a consumerSearch. It covers
+	// unfilteredRecords bounds the records that older nodes together send for a filter that they ignore. It covers
 	// the whole default buffers of 24 nodes.
 	unfilteredRecords = 50000
 )
@@ -123,10 +123,7 @@ func (a *api) askNodes(ctx context.Context, q requestQuery, nodes []*nodelist.No
 	if q.Trace != "" {
 		command = "traced-requests" // an older node would ignore the filter
 	}
-	if q.ConsumerSearch != nil {
-		q.ConsumerSearch = &consumerSearch{Text: q.ConsumerSearch.Text, Limit: q.Limit}
-		q.Limit = max(q.Limit, unfilteredRecords/max(len(nodes), 1))
-	}
+	q.widenForOlderNodes(unfilteredRecords / max(len(nodes), 1))
 	return a.sendToNodes(ctx, command, q, &q, nodes)
 }
 
@@ -181,7 +178,7 @@ func (s *requestSearch) add(reply *pdk.NodeReply, q *requestQuery) error {
 		if err := json.Unmarshal(body, &r); err != nil || r.StartedAt == 0 {
 			return errors.New("invalid reply: a request has no started_at")
 		}
-		if !q.ConsumerSearch.matches(r.Consumer.ID, r.Consumer.Name) {
+		if !q.Until.matches(r.StartedAt) || !q.ConsumerSearch.matches(r.Consumer.ID, r.Consumer.Name) {
 			continue
 		}
 
@@ -194,13 +191,14 @@ func (s *requestSearch) add(reply *pdk.NodeReply, q *requestQuery) error {
 	}
 
 	s.searched++
+	filter := q.newestFilter()
 	switch {
-	case q.ConsumerSearch != nil && matched == q.wanted():
+	case filter != "" && matched == q.wanted():
 		return nil
 	case result.Truncated:
 		return fmt.Errorf("only its newest %d requests fit in the reply", len(result.Data))
-	case q.ConsumerSearch != nil && len(result.Data) >= q.Limit:
-		return fmt.Errorf("its version is too old to search more than its newest %d requests by a part of a name", len(result.Data))
+	case filter != "" && len(result.Data) >= q.Limit:
+		return fmt.Errorf("its version is too old to search more than its newest %d requests %s", len(result.Data), filter)
 	}
 	return nil
 }

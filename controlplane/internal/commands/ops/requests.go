@@ -32,7 +32,7 @@ type recentRequest struct {
 	StartedAt                                         int64  `json:"started_at"`
 	ClientIP                                          string `json:"client_ip"`
 	UpstreamPath                                      string `json:"upstream_path"`
-	Scheme, SNI, Tool                                 string
+	Scheme, SNI, Tool, Caller                         string
 	Status, Port                                      int
 	Node                                              struct{ ID, Hostname string }
 	Workspace, Route, Service, Consumer, Plugin       entityName
@@ -76,11 +76,11 @@ func (c Requests) List(ctx context.Context, query url.Values) error {
 		return nil
 	}
 
-	t := newTable(c.Out, "TIME", "ID", "STATUS", "REQUEST", "ROUTE", "CONSUMER", "REASON")
+	t := newTable(c.Out, "TIME", "ID", "STATUS", "REQUEST", "ROUTE", "CALLER", "CONSUMER", "REASON")
 	for i := range page.Data {
 		r := &page.Data[i]
 		t.addRow(r.startTime(), r.ID, strconv.Itoa(r.Status), fmt.Sprintf("%s %.40s", cmp.Or(r.Method, r.Protocol), r.Path),
-			r.Route.String(), r.Consumer.String(), r.Reason)
+			r.Route.String(), cmp.Or(r.Caller, "-"), r.Consumer.String(), r.Reason)
 	}
 	return t.flush()
 }
@@ -106,6 +106,7 @@ func (c Requests) Show(ctx context.Context, id string) error {
 		c.addNearest(ctx, t, &r)
 	}
 	t.addRow("Service:", r.Service.String())
+	t.addRow("Caller:", cmp.Or(r.Caller, "-"))
 	t.addRow("Consumer:", r.Consumer.String())
 	if r.Plugin.Name != "" {
 		t.addRow("Plugin:", r.Plugin.Name+" "+r.Plugin.ID)
