@@ -42,6 +42,8 @@ export interface FailedRequest {
   tool?: string | null
   upstream_path?: string | null
   client_ip: string
+  /** The verified caller's name, or null. Older data planes omit it. */
+  caller?: string | null
   /** Null for the default workspace. */
   workspace: Named | null
   route: Named | null

@@ -27,6 +27,7 @@ const time = (ms: number) => (new Date(ms).toDateString() === new Date().toDateS
         <th scope="col">Status</th>
         <th scope="col">Reason</th>
         <th scope="col">Request</th>
+        <th scope="col">Caller</th>
         <th scope="col">Route</th>
         <th scope="col">Consumer</th>
         <th
@@ -52,6 +53,13 @@ const time = (ms: number) => (new Date(ms).toDateString() === new Date().toDateS
       <td class="text wide">{{ r.reason }}</td>
       <td class="text wide">{{ r.method || r.protocol }} {{ r.path }}{{ r.tool ? ` (${r.tool})` : '' }}</td>
       <td
+        class="caller"
+        data-label="Caller"
+        data-testid="request-caller"
+      >
+        {{ r.caller ?? '–' }}
+      </td>
+      <td
         v-for="kind in (['route', 'consumer'] as const)"
         :key="kind"
         class="name"
@@ -75,7 +83,7 @@ const time = (ms: number) => (new Date(ms).toDateString() === new Date().toDateS
     <tr v-if="!found.data.length">
       <td
         class="none"
-        colspan="7"
+        colspan="8"
       >
         {{ found.nodes_searched ? none : 'No data plane was searched.' }}
       </td>
@@ -90,6 +98,11 @@ const time = (ms: number) => (new Date(ms).toDateString() === new Date().toDateS
 
 .text {
   min-width: 200px;
+  overflow-wrap: anywhere;
+}
+
+.caller {
+  min-width: 120px;
   overflow-wrap: anywhere;
 }
 

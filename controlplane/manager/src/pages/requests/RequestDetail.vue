@@ -107,6 +107,10 @@ const explainURL = computed(() => {
       <dd>{{ moment(request.started_at / 1000) }} ({{ relative(request.started_at / 1000) }})</dd>
       <dt>Client</dt>
       <dd>{{ request.client_ip }}</dd>
+      <template v-if="request.caller">
+        <dt>Caller</dt>
+        <dd data-testid="request-caller">{{ request.caller }}</dd>
+      </template>
       <template
         v-for="(label, kind) in entities"
         :key="kind"
