@@ -111,7 +111,7 @@ func (rec *Recorder) Record(x *pdk.Exchange, f *Facts, failure int) {
 	}
 	r.RuleMatches = requestlog.EncodeRuleMatches(x.RuleMatches())
 	if failure >= 400 {
-		r.GRPCStatus = grpcStatus(x)
+		r.GRPCStatus = int32(grpcStatus(x))
 	}
 
 	if x.Workspace != "" {

@@ -49,8 +49,7 @@ type Record struct {
 	Outcome, Source, Protocol, Scheme string
 	Reason                            string
 	// Status is the response's status or, for a gRPC error, the equivalent HTTP status.
-	// GRPCStatus is 0 unless a gRPC call failed.
-	Status, GRPCStatus int
+	Status             int
 	Method, Host, Path string
 	Client             netip.Addr
 	// Caller is the verified caller's name, or "".
@@ -59,6 +58,10 @@ type Record struct {
 	SNI string
 	// Port is the port of the listener.
 	Port uint16
+	// NumTries is the number of used Tries.
+	NumTries uint8
+	// GRPCStatus is 0 unless a gRPC call failed.
+	GRPCStatus int32
 	// UpstreamPath is a result of MaskPath, or "" if no HTTP upstream was called.
 	UpstreamPath string
 	// Tool is the name of the called MCP tool, or "".
@@ -69,8 +72,7 @@ type Record struct {
 	Workspace, Route, Service, Consumer, Plugin Ref
 
 	// Tries[:NumTries] are the last upstream attempts.
-	Tries    [MaxTries]Try
-	NumTries int
+	Tries [MaxTries]Try
 	// Upstream is negative if no upstream was called.
 	Total, Gateway, Upstream time.Duration
 
@@ -97,7 +99,7 @@ type Try struct {
 func (r *Record) eachString(fn func(s *string, limit int)) {
 	fn(&r.ID, maxID)
 	fn(&r.Caller, maxName)
-	fn(&r.Reason, MaxReason-len(r.Caller)+(MaxTries-r.NumTries)*(maxAddress+maxError))
+	fn(&r.Reason, MaxReason-len(r.Caller)+int(MaxTries-r.NumTries)*(maxAddress+maxError))
 	fn(&r.Method, maxMethod)
 	fn(&r.Host, maxHost)
 	fn(&r.SNI, maxHost)

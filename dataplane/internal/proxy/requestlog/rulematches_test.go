@@ -65,7 +65,7 @@ func TestMatchesShareTheLimitOfTheirRecord(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		r := record(1, Refused, 403, "orders")
-		r.NumTries = random.IntN(MaxTries + 1)
+		r.NumTries = uint8(random.IntN(MaxTries + 1))
 		length := random.IntN(2000)
 		r.eachString(func(s *string, _ int) { *s += strings.Repeat("s", length) })
 		matches := make([]pdk.RuleMatch, random.IntN(pdk.MaxRuleMatches+1))
