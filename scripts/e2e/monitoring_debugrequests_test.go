@@ -65,7 +65,7 @@ func TestDebugRequests(t *testing.T) {
 	awaitReasons(c.client, "/default/debug/requests", root, refused)
 	awaitReasons(c.client, "/team/debug/requests", team, noGroup)
 	awaitReasons(c.client, "/team/debug/requests?route=down", team)
-	if r := c.must("GET", "/team/debug/requests/"+denied, nil, 200, team); r.text("consumer", "name") != "alice" ||
+	if r := c.must("GET", "/team/debug/requests/"+denied, nil, 200, team); r.text("consumer", "name") != "alice" || r.text("caller") != "alice" ||
 		r.text("plugin", "name") != "acl" || r.text("workspace", "name") != "team" ||
 		!strings.HasSuffix(a.base, fmt.Sprint(":", r.number("port"))) {
 		t.Errorf("got %s", r.body)
@@ -169,13 +169,16 @@ func TestRequestsCommandInDBLessMode(t *testing.T) {
 	unmatched := g.proxy.must("GET", "/order", nil, 404).header.Get("X-Kong-Request-Id")
 	awaitReasons(g.admin, "/debug/requests?status=404", nil, "no route matched")
 	g.expect("requests "+unmatched, 0, "route orders: path /order does not match /orders")
+	g.expect("requests --since 1h --until 0s", 0, id, "CALLER")
+	g.expect("requests --json --until 1h", 0, `"data": []`)
+	g.expect("requests --json --since 2200-01-01T00:00:00+01:00", 0, `"data": []`)
 	g.expect("requests --json --status 5xx", 0, `"data": []`)
 	g.expect("requests "+strings.Repeat("0", 32), 1, "Request not found")
 	g.expect("requests --route orders --status 5xx", 0, "REASON")
 	for _, kind := range []string{"route", "service", "consumer"} {
 		g.expect("requests --"+kind+" ordres", 1, kind+` "ordres" does not exist`)
 	}
-	for _, invalid := range []string{"--status 5x", "--outcome bad", "--limit 0", "--route=", "123"} {
+	for _, invalid := range []string{"--status 5x", "--outcome bad", "--limit 0", "--route=", "123", "--since noon", "--since 1h --until 2h"} {
 		g.expect("requests "+invalid, 2, "requests: ")
 	}
 	g.expect("requests --route orders "+id, 2, "filters do not apply")
