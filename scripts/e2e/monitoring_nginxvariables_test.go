@@ -59,6 +59,7 @@ func TestEveryLogVariableMatchesNginx(t *testing.T) {
 		if line == "GET /chunked" {
 			want["body_bytes_sent"] = "5" // without the framing, as the manual says
 		}
+		want["remote_user"] = "" // no plugin has verified the name
 		for name := range want {
 			ownErrorPage := line == "GET /abort" && (name == "body_bytes_sent" || name == "sent_http_content_length")
 			if got[name] != want[name] && !ownErrorPage {

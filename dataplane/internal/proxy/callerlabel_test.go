@@ -14,8 +14,6 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/requestlog"
-	"github.com/sluice-gateway/sluice/shared/accesslog"
-	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -35,19 +33,7 @@ type callerGateway struct {
 func newCallerGateway(t *testing.T) *callerGateway {
 	g := &callerGateway{loggingGateway: &loggingGateway{dir: t.TempDir()}, test: t, recent: requestlog.New(10000)}
 	first := g.openAccessLog(t, "default", "")
-	others := []*accesslog.Log{g.openAccessLog(t, "json", ""), g.openAccessLog(t, "custom", "$request_id $remote_user $uri")}
-	writer := &pdk.Plugin{
-		Name:   "access-logs",
-		Role:   pdk.RoleOptional,
-		Schema: &schema.Schema{Name: "access-logs", Fields: []schema.Field{schema.PluginConfig()}},
-		Build: pdk.Build(func(pdk.Env, struct{}) (pdk.Phases, error) {
-			return pdk.Phases{Log: func(x *pdk.Exchange) {
-				for _, log := range others {
-					log.Write(x)
-				}
-			}}, nil
-		}),
-	}
+	writer := accessLogWriter(g.openAccessLog(t, "json", ""), g.openAccessLog(t, "custom", "$request_id $remote_user $uri"))
 	g.secureGateway = newSecureGatewayWith(t, func(o *proxy.Options) {
 		o.AccessLog = first
 		o.Recent = g.recent

@@ -46,17 +46,7 @@ func newLoggingGateway(t *testing.T) *loggingGateway {
 	g := &loggingGateway{dir: t.TempDir()}
 	variables := slices.Concat(ops.VariableNames(), []string{"sent_http_location", "upstream_http_location"})
 	logs := []*accesslog.Log{g.openAccessLog(t, "default", ""), g.openAccessLog(t, "json", ""), g.openAccessLog(t, "all", "$"+strings.Join(variables, " $"))}
-	writer := &pdk.Plugin{
-		Name:   "access-logs",
-		Role:   pdk.RoleOptional,
-		Schema: &schema.Schema{Name: "access-logs", Fields: []schema.Field{schema.PluginConfig()}},
-		Build: pdk.Build(func(pdk.Env, struct{}) (pdk.Phases, error) {
-			return pdk.Phases{Log: func(x *pdk.Exchange) {
-				logs[1].Write(x)
-				logs[2].Write(x)
-			}}, nil
-		}),
-	}
+	writer := accessLogWriter(logs[1:]...)
 
 	errorLog := g.create(t, "errors")
 	g.secureGateway = newSecureGatewayWith(t, func(o *proxy.Options) {
@@ -69,6 +59,22 @@ func newLoggingGateway(t *testing.T) *loggingGateway {
 	}, writer)
 	g.addExporters(t)
 	return g
+}
+
+// accessLogWriter returns the plugin access-logs, which writes more logs than the proxy's own.
+func accessLogWriter(logs ...*accesslog.Log) *pdk.Plugin {
+	return &pdk.Plugin{
+		Name:   "access-logs",
+		Role:   pdk.RoleOptional,
+		Schema: &schema.Schema{Name: "access-logs", Fields: []schema.Field{schema.PluginConfig()}},
+		Build: pdk.Build(func(pdk.Env, struct{}) (pdk.Phases, error) {
+			return pdk.Phases{Log: func(x *pdk.Exchange) {
+				for _, log := range logs {
+					log.Write(x)
+				}
+			}}, nil
+		}),
+	}
 }
 
 func recentRequests(t *testing.T, recent *requestlog.Buffer) []byte {
