@@ -181,6 +181,19 @@ func TestLogsNameAJWTsUserAfterItsConsumer(t *testing.T) {
 	g.expect("expired", jwtOf("secret", `"sub":"ann","exp":1`), "401", "")
 }
 
+func TestSessionKeepsTheNameOfItsLogin(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	g := newCallerGateway(t)
+	defer g.finish()
+	login := plugintest.Of(t, "session").Logins[1]
+	route, _ := g.routeWithSetup(g.start(t, "session", &login.Setup))
+	g.serveLogged(route...)
+	r := g.expect("the login", jwtOf("secret", `"sub":"ann"`), "200", "app/ann")
+	cookie, _, _ := strings.Cut(r.header.Get("Set-Cookie"), ";")
+	g.expect("the session", userRequest{cookie: cookie}, "200", "app/ann")
+}
+
 func TestJSONLogHasTheIDOfTheExportedTrace(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()

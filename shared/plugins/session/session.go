@@ -189,6 +189,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 	v.state.SetHeaders(x, &x.Request.Header, p.RequestHeaders, p.session.timeouts, now)
 	auth.Succeed(x, consumer, pdk.Credential{ID: v.state.Credential, Authority: v.state.Authority, ConsumerID: consumer.ID, Key: v.state.Credential})
+	x.LabelCaller(v.state.Label)
 	x.DistinguishCaller("session", v.state.ID) // many users may have logged in with that credential
 	if s != nil {
 		x.MarkVerified(websession.Cookie(&x.Request.Header, p.session.name))
@@ -366,6 +367,9 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 				Fingerprint: fingerprint.Find(x.View, id),
 				Authority:   strings.Clone(x.Credential.Authority),
 			}, now)
+			if label := x.CallerLabel(); label != x.Consumer.Username && len(label) <= maxLabel {
+				s.Label = strings.Clone(label)
+			}
 			v.state = s
 			v.setCookies = p.saveSession(x, s, old, now)
 			if v.setCookies == nil {

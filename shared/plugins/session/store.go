@@ -35,9 +35,14 @@ type sessionData struct {
 	Groups     []string `json:"g,omitzero"` // an empty list differs from none
 	// Authority is the credential's Authority.
 	Authority string `json:"y,omitempty"`
+	// Label is the caller's name for logs, unless that is the consumer's username.
+	Label string `json:"l,omitempty"`
 	// Fingerprint is the credential's fingerprint at login.
 	Fingerprint string `json:"f,omitempty"`
 }
+
+// maxLabel is the length in bytes of the longest Label. With a longer one, logs name the consumer, and the cookie stays small.
+const maxLabel = 128
 
 // isRevoked reports whether the credential that started the session was deleted or its secret changed.
 func (s *sessionData) isRevoked(view pdk.View) bool {
