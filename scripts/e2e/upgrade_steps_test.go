@@ -57,7 +57,7 @@ services:
     plugins:
     - {name: rate-limiting, config: {minute: 1}}
     - {name: jwt, config: {claims_to_verify: [exp, nbf]}}
-    - {name: openid-connect, config: {issuer: "http://localhost:9", client_id: [shop], audience_required: [shop]}}
+    - {name: openid-connect, config: {issuer: "http://localhost:9", client_id: [shop], audience_required: [shop], auth_methods: [bearer]}}
     - {name: cors, config: {credentials: true, origins: ["http://a.test"]}}
     - {name: response-transformer, config: {remove: {headers: [Server]}}}
     - {name: ai-prompt-guard, config: {allow_patterns: [hello]}}
@@ -66,7 +66,7 @@ services:
 // affectedBySteps has, for each step in order, the last names of the entities that its line must print. None is on the route "safe".
 var affectedBySteps = []string{
 	"ai-proxy tls", "preserved", "http-log rate-limiting",
-	"hmac-auth key-auth", "jwt", "openid-connect", "hmac-auth", "mtls-auth", "forward-auth", "ai-proxy", "ai-mcp-proxy",
+	"hmac-auth key-auth", "jwt", "openid-connect", "openid-connect", "hmac-auth", "mtls-auth", "forward-auth", "ai-proxy", "ai-mcp-proxy",
 	"r", "part", "moved", "mirrored",
 	"proxy-cache", "http-log", "cors", "ai-mcp-proxy grpc-web",
 	"response-transformer", "ai-prompt-guard", "ai-request-transformer", "aws-lambda", "grpc-web",

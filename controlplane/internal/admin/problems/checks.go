@@ -181,7 +181,7 @@ var checks = map[check]struct {
 		"Give both planes the same cluster_cert. In pki mode, check cluster_ca_cert, cluster_server_name and the allowed common names.",
 	},
 	dependencyDown:   {lastingFault, Error, "Dependency down", "Check the server and its address."},
-	limitNotEnforced: {lastingFault, Error, "Rate limit not enforced", "Make that Redis accept the counts. The node's log has the error."},
+	limitNotEnforced: {lastingFault, Error, "Rate limit not shared", "Make that Redis accept the counts. The node's log has the error."},
 	capacityReached:  {chronicFault, Warning, "Capacity reached", "Add data planes."},
 	geoipNotLoaded: {
 		lastingFault,

@@ -3013,10 +3013,10 @@ func (*Ask_UsageBatch) isAsk_Question() {}
 func (*Ask_QuotaResetsAfter) isAsk_Question() {}
 
 // UsageBatch holds requests of consumers. A node repeats it, unchanged, until an Answer
-// says that it is stored, and only then sends the next.
+// says that it is stored, and only then sends the next of its source.
 type UsageBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Random ID of the process that counted the requests, which may have exited since.
+	// A random ID, of which a process has up to 16. The process may have exited since.
 	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	// Increases with each batch of the source. The control plane ignores duplicates.
 	Sequence uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
