@@ -58,7 +58,7 @@ func TestUpgradeFromReleaseSingleSignOn(t *testing.T) {
 	testkit.Program(t, "chromium")
 	s := newOIDCSetup(t, false, ssoCallback)
 	old := s.newNode()
-	old.program.dir = dir
+	old.dir = dir
 	old.start()
 	old.awaitReady()
 	s.applyText(ssoFile(t, s))

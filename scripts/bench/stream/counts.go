@@ -76,7 +76,9 @@ func (b *bench) runCounts(ctx context.Context, store string, customers int) (err
 
 	fmt.Printf("%s customers, %s: loading\n", formatCount(customers), store)
 	r := &countsRun{o: b.o.counts, table: &b.table, customers: customers}
-	write := func(w io.Writer, _ int) { writeLimitedCustomers(w, upstream.URL, r.o.window, customers+usedUpCustomers) }
+	write := func(w io.Writer, _ int) {
+		writeLimitedCustomers(w, upstream.URL, r.o.window, customers+usedUpCustomers)
+	}
 	r.planes, err = startPlanes(ctx, filepath.Join(b.dir, countsPart), b.o.bin, 0, write, settings...)
 	defer func() { err = errors.Join(err, r.stop()) }()
 	if err != nil {

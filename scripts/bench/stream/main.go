@@ -202,7 +202,20 @@ func partNames() (out []string) {
 	for _, p := range benchmarkParts {
 		out = append(out, p.name)
 	}
-	return append(out, postgresPart, consumersPart, podsPart, adminPart, effectPart, editsPart, expiryPart, reconnectPart, countsPart, sizingPart, kubernetesPart)
+	return append(
+		out,
+		postgresPart,
+		consumersPart,
+		podsPart,
+		adminPart,
+		effectPart,
+		editsPart,
+		expiryPart,
+		reconnectPart,
+		countsPart,
+		sizingPart,
+		kubernetesPart,
+	)
 }
 
 // runSize runs the selected parts with a configuration of the given number of routes.

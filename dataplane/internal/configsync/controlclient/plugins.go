@@ -91,7 +91,7 @@ func outcomeError(a *configv1.Answer) error {
 
 // requestMux matches the plugin requests of one session with their responses.
 type requestMux struct {
-	send       func(context.Context, *configv1.SyncRequest) error
+	send       func(giveUp <-chan struct{}, m *configv1.SyncRequest) error
 	slots      chan struct{}
 	writeSlots chan struct{}
 	closed     chan struct{}
@@ -101,7 +101,7 @@ type requestMux struct {
 	pending map[uint64]chan *configv1.Answer
 }
 
-func newRequestMux(send func(context.Context, *configv1.SyncRequest) error) *requestMux {
+func newRequestMux(send func(<-chan struct{}, *configv1.SyncRequest) error) *requestMux {
 	return &requestMux{
 		send:       send,
 		slots:      make(chan struct{}, maxInFlight),
@@ -150,7 +150,7 @@ func (a *requestMux) roundTrip(ctx context.Context, m *configv1.Ask) (*configv1.
 		a.mu.Unlock()
 	}()
 
-	err := a.send(ctx, &configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: m}})
+	err := a.send(ctx.Done(), &configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: m}})
 	if errors.Is(err, errTooLarge) {
 		return nil, fmt.Errorf("%w: %w", pdk.ErrWriteRefused, err)
 	}

@@ -1,7 +1,6 @@
 package controlclient
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -45,12 +44,12 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 func newSendBudget() *rate.Limiter { return rate.NewLimiter(sendRate, sendBurst) }
 
-// send is sendWithin for a message that waits for as long as the stream lasts.
-func (s *session) send(m *configv1.SyncRequest) error { return s.sendWithin(context.Background(), m) }
+// send is sendUntil for a message that waits for as long as the stream lasts.
+func (s *session) send(m *configv1.SyncRequest) error { return s.sendUntil(nil, m) }
 
-// sendWithin is the only way onto the stream. It waits for its turn until ctx is done. After errTooLarge,
+// sendUntil is the only way onto the stream. It waits for its turn until giveUp is closed. After errTooLarge,
 // errTooFast or errCongested, nothing was sent and the stream is intact.
-func (s *session) sendWithin(ctx context.Context, m *configv1.SyncRequest) (err error) {
+func (s *session) sendUntil(giveUp <-chan struct{}, m *configv1.SyncRequest) (err error) {
 	size := proto.Size(m)
 	if size > maxSend {
 		return fmt.Errorf("%w: it has %d bytes, and the limit is %d MiB", errTooLarge, size, maxSend>>20)
@@ -66,7 +65,7 @@ func (s *session) sendWithin(ctx context.Context, m *configv1.SyncRequest) (err 
 
 	select {
 	case s.sending <- struct{}{}:
-	case <-ctx.Done():
+	case <-giveUp:
 		return errCongested
 	}
 	defer func() { <-s.sending }()

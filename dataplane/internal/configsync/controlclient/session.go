@@ -96,7 +96,7 @@ type session struct {
 	supportsHeldBack bool
 
 	budget *rate.Limiter // of bytes to send
-	// sending is a semaphore that serializes sends. Unlike a mutex, it can be waited for with a context.
+	// sending is a semaphore that serializes sends. Unlike a mutex, it lets a sender give up.
 	sending chan struct{}
 	closed  bool // the send side is closed
 }
@@ -195,7 +195,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 		f.Connected = true
 		f.ControlError = ""
 	})
-	s.requests = newRequestMux(s.sendWithin)
+	s.requests = newRequestMux(s.sendUntil)
 	c.setSession(s, s.requests)
 	if c.o.QuotaResets != nil {
 		s.work.Go(func() { c.followQuotaResets(ctx) })

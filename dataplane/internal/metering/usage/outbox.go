@@ -153,17 +153,18 @@ func (o *Outbox) paced(n int) iter.Seq[int] {
 // repeat calls fn at an interval, or when hurried, until ctx is done. It pauses even after a slow call, so that
 // saving to a slow disk does not keep the lock from deliveries.
 func repeat(ctx context.Context, interval time.Duration, hurry <-chan struct{}, fn func()) {
-	pause := interval
+	pause := time.NewTimer(interval)
+	defer pause.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-hurry:
-		case <-time.After(pause):
+		case <-pause.C:
 		}
 		began := time.Now()
 		fn()
-		pause = max(interval-time.Since(began), minPause)
+		pause.Reset(max(interval-time.Since(began), minPause))
 	}
 }
 
