@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/uuid"
+	"github.com/klauspost/compress/s2"
 	"google.golang.org/protobuf/proto"
 
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
@@ -72,6 +74,29 @@ func TestEncodingLeaseRequestsAllocatesNothingForEach(t *testing.T) {
 	allocations := testing.AllocsPerRun(10, func() { _, _ = encodeLeaseRequests(&buffer, requests, func() {}) })
 	if allocations > 8 {
 		t.Errorf("encoding %d requests made %v allocations, want at most 8", len(requests), allocations)
+	}
+}
+
+func TestCompressedReportIsSmallAndUnchanged(t *testing.T) {
+	list := &configv1.LeaseRequests{}
+	config := uuid.NewString()
+	for range 512 {
+		key := ":1:" + uuid.NewString() + ":month"
+		list.Requests = append(list.Requests, &configv1.LeaseRequest{Counter: config + key, Group: config + uuid.Nil.String() + key, Limit: 1000, Used: 1})
+	}
+	want := &configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: &configv1.Ask{Question: &configv1.Ask_LeaseRequests{LeaseRequests: list}}}}
+
+	m, err := compress(want)
+	if err != nil || proto.Size(m) > proto.Size(want)/3 {
+		t.Fatalf("compress() = %d of %d bytes and %v, want at most a third", proto.Size(m), proto.Size(want), err)
+	}
+	plain, err := s2.Decode(nil, m.GetCompressed())
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := new(configv1.SyncRequest)
+	if err := proto.Unmarshal(plain, got); err != nil || !proto.Equal(got, want) {
+		t.Errorf("the report decodes differently, with error %v", err)
 	}
 }
 

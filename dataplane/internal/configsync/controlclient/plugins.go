@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// maxInFlight limits the concurrent plugin requests to the control plane.
+	// maxInFlight limits the concurrent plugin requests to the control plane, other than writes.
 	maxInFlight = 64
-	// maxWritesInFlight leaves room for leases while writes wait behind a long transaction.
+	// Writes have their own limit, because they can wait behind a long transaction.
 	maxWritesInFlight = 48
 	// requestTimeout limits a request whose context has no earlier deadline.
 	requestTimeout = 5 * time.Second
@@ -127,16 +127,14 @@ func (a *requestMux) acquire(ctx context.Context, slots chan struct{}) error {
 }
 
 func (a *requestMux) roundTrip(ctx context.Context, m *configv1.Ask) (*configv1.Answer, error) {
+	slots := a.slots
 	if m.GetEntityWrites() != nil {
-		if err := a.acquire(ctx, a.writeSlots); err != nil {
-			return nil, err
-		}
-		defer func() { <-a.writeSlots }()
+		slots = a.writeSlots
 	}
-	if err := a.acquire(ctx, a.slots); err != nil {
+	if err := a.acquire(ctx, slots); err != nil {
 		return nil, err
 	}
-	defer func() { <-a.slots }()
+	defer func() { <-slots }()
 
 	response := make(chan *configv1.Answer, 1)
 	a.mu.Lock()
