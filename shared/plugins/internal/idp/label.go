@@ -8,7 +8,7 @@ import (
 )
 
 // ownerClaims are the claims that can name a caller, with those first that people recognize best.
-var ownerClaims = [...]string{"preferred_username", "username", "email", "sub", "client_id", "azp"}
+var ownerClaims = [...]string{"preferred_username", "username", "upn", "email", "unique_name", "sub", "client_id", "azp"}
 
 // Label returns the name of a verified token's owner for [pdk.Exchange.LabelCaller], or "". claims are the
 // JSON objects that describe the token, and the result may share their memory.
