@@ -119,9 +119,14 @@ const steps = {
   },
 
   async 'git clients'(tab) {
+    await logIn(tab, 'ann')
     await tab.setExtraHTTPHeaders({ 'X-Email': 'forged', Authorization: 'token mine' })
-    const headers = await visit(tab, `${git}/ann/tool.git/info/refs`, undefined)
-    assert.deepEqual(headers.Authorization, ['token mine'])
+    for (const path of ['ann/tool.git/info/refs', 'ann/tool/info/refs?service=git-upload-pack', 'ann/tool/git-receive-pack', 'api/v1/user']) {
+      const headers = await visit(tab, `${git}/${path}`, undefined)
+      assert.deepEqual(headers.Authorization, ['token mine'])
+      assert.equal(headers.Cookie, undefined)
+    }
+    await visit(tab, `${git}/ann/tool/src/info/refs`, 'ann')
   },
 
   async 'fetch and a WebSocket without a session'(tab) {
