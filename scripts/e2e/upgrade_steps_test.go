@@ -66,7 +66,7 @@ services:
 // affectedBySteps has, for each step in order, the last names of the entities that its line must print. None is on the route "safe".
 var affectedBySteps = []string{
 	"ai-proxy tls", "preserved", "http-log rate-limiting",
-	"hmac-auth key-auth", "jwt", "openid-connect", "openid-connect", "hmac-auth", "mtls-auth", "forward-auth", "ai-proxy", "ai-mcp-proxy",
+	"hmac-auth key-auth", "jwt", "openid-connect", "openid-connect", "openid-connect", "hmac-auth", "mtls-auth", "forward-auth", "ai-proxy", "ai-mcp-proxy",
 	"r", "part", "moved", "mirrored",
 	"proxy-cache", "http-log", "cors", "ai-mcp-proxy grpc-web",
 	"response-transformer", "ai-prompt-guard", "ai-request-transformer", "aws-lambda", "grpc-web",

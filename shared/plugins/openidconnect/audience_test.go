@@ -68,7 +68,7 @@ func TestGrantsOfOtherApplications(t *testing.T) {
 		p := newProvider(t)
 		p.opaque = opaque
 		p.accessClaims = object{"client_id": nil}
-		g := p.gateway(``)
+		g := p.gateway(sessionsForAll)
 		for _, own := range []string{"alice:pass word", "app:machine-secret"} {
 			client := g.withCookies(cookieJar{})
 			client.expect(200, basic(own))
@@ -100,7 +100,7 @@ func TestMethodsThatCannotShowTheApplication(t *testing.T) {
 // Routes with the same client share sessions, and each judges the tokens in them.
 func TestSessionOfAnotherApplication(t *testing.T) {
 	p := newProvider(t)
-	const secret = `"session_secret":"shared",`
+	const secret = sessionsForAll + `"session_secret":"shared",`
 	cookies := cookieJar{}
 	open := p.gateway(secret + `"audience_required":["api"]`).withCookies(cookies)
 	open.expect(200, bearer(p.token(object{"client_id": "other"})))

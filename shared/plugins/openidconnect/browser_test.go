@@ -281,3 +281,12 @@ func TestCookieClashIsReported(t *testing.T) {
 		assertEqual(t, strings.Contains(strings.Join(notes, "\n"), "session_cookie_name"), want)
 	}
 }
+
+func TestOtherCookieNameIsReported(t *testing.T) {
+	p, jar := newProvider(t), cookieJar{}
+	callback, page := p.gateway(withCallback+`"session_cookie_name":"session"`).withCookies(jar), p.gateway(withCallback).withCookies(jar)
+	for range 2 {
+		callback.expect(302, asPage(p.approve(page.expect(302, asPage(home)))))
+	}
+	assertContains(t, page.expect(401, asPage(home)).Exchange.Ending.Reason, "session_cookie_name")
+}

@@ -29,8 +29,7 @@ func (r *request) cachedIdentityInScope(scope tokencache.Scope, key string, sing
 		if err != nil {
 			return idp.Entry[identity]{}, err
 		}
-		startsSession := r.AuthMethods.has(bySession) && !r.DisableSession.has(id.Method)
-		return idp.Entry[identity]{Value: id, Until: id.freshUntil, Bytes: id.size(startsSession), Token: id.Access}, nil
+		return idp.Entry[identity]{Value: id, Until: id.freshUntil, Bytes: id.size(r.startsSession(id.Method)), Token: id.Access}, nil
 	})
 }
 

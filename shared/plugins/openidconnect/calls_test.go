@@ -150,7 +150,7 @@ func TestTLS(t *testing.T) {
 		config += `,"mtls_` + name + `_endpoint":"` + secure.URL + "/" + name + `"`
 	}
 	p.gateway(config).expect(503, alice)
-	g := p.gateway(config + `,"tls_client_auth_ssl_verify":false`).withCookies(cookieJar{})
+	g := p.gateway(sessionsForAll + config + `,"tls_client_auth_ssl_verify":false`).withCookies(cookieJar{})
 	g.expect(200, alice)
 	g.expect(302, post("/?out", ""))
 	for _, name := range endpoints {

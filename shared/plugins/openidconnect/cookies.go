@@ -22,11 +22,15 @@ const (
 	// Earlier releases split long values into the cookies name, name_2, ... These are still read.
 	chunkSize = 3800
 	maxChunks = 4
+
+	// maxHostBytes is how much of a Cookie header's 8 KiB the tokens of all logins may take.
+	maxHostBytes = 5000
 )
 
 // cookie describes one of the plugin's cookies.
 type cookie struct {
 	names      []string // cookie names, one per chunk
+	shared     bool     // the name is a default, which other logins may have too
 	attributes websession.Attributes
 	secure     *bool // the Secure attribute; if nil, it is set for HTTPS requests
 	timeouts   websession.Timeouts
@@ -62,6 +66,9 @@ func (p *plugin) buildSessions(env pdk.Env) (err error) {
 		SameSite: p.AuthorizationCookieSameSite,
 		HTTPOnly: p.AuthorizationCookieHTTPOnly,
 	}}
+	// These names are empty only if 0.11.0 has stored a null.
+	p.SessionCookieName = cmp.Or(p.SessionCookieName, "session")
+	p.SessionRememberCookieName = cmp.Or(p.SessionRememberCookieName, "remember")
 	s.cookie = cookie{names: chunkNames(p.SessionCookieName), secure: p.SessionCookieSecure, attributes: websession.Attributes{
 		Path:     p.SessionCookiePath,
 		Domain:   p.SessionCookieDomain,
@@ -70,6 +77,8 @@ func (p *plugin) buildSessions(env pdk.Env) (err error) {
 	}}
 	s.remember = s.cookie
 	s.remember.names = chunkNames(p.SessionRememberCookieName)
+	s.cookie.shared = p.SessionCookieName == defaultSessionCookie
+	s.remember.shared = p.SessionRememberCookieName == defaultRememberCookie
 	s.cookie.timeouts = websession.Timeouts{
 		Idling:   int64(p.SessionIdlingTimeout),
 		Rolling:  int64(p.SessionRollingTimeout),
@@ -163,9 +172,8 @@ func (r *request) decryptTokens(s *session) (t tokenSet, err error) {
 	return t, nil
 }
 
-// readCookie joins a cookie's chunks.
-func (r *request) readCookie(c *cookie) string {
-	value := r.valueAtLocation("cookie", c.names[0])
+// joinChunks appends a cookie's further chunks to its value.
+func (r *request) joinChunks(c *cookie, value string) string {
 	for i := 1; i < maxChunks && len(value) == i*chunkSize; i++ {
 		value = r.x.Text.Concat(value, r.valueAtLocation("cookie", c.names[i]))
 	}
@@ -186,21 +194,46 @@ func (r *request) cookieAttributes(c *cookie) websession.Attributes {
 	return a
 }
 
-// writeCookie sets a cookie and deletes its further chunks. An empty value deletes the cookie. lifetime
-// holds the expiry attributes to append, or "".
+// writeCookie sets a cookie and deletes its further chunks. lifetime holds the expiry attributes to append, or "".
 func (r *request) writeCookie(c *cookie, value, lifetime string) {
-	attributes := r.cookieAttributes(c).String()
-	for i, name := range c.names {
-		r.cookies = slices.DeleteFunc(r.cookies, func(line string) bool { return strings.HasPrefix(line, name+"=") })
-		if i == 0 && value != "" {
-			r.cookies = append(r.cookies, name+"="+value+attributes+lifetime)
-		} else if r.valueAtLocation("cookie", name) != "" {
-			r.cookies = append(r.cookies, name+"="+attributes+websession.Expired)
+	name := r.nameToWrite(c)
+	r.setCookie(name, value+r.cookieAttributes(c).String()+lifetime)
+	if name == c.names[0] {
+		r.expireCookies(c, c.names[1:]...)
+	}
+}
+
+// deleteCookie deletes this login's cookie under each name that it has.
+func (r *request) deleteCookie(c *cookie) {
+	r.cookies = slices.DeleteFunc(r.cookies, func(line string) bool {
+		name, _, _ := strings.Cut(line, "=")
+		return c.mayHaveName(name)
+	})
+	for name, value := range r.requestCookies() {
+		switch {
+		case !r.owns(c, name, value):
+		case name == c.names[0]:
+			r.expireCookies(c, c.names...)
+		default:
+			r.expireCookies(c, name)
 		}
 	}
 }
 
-func (r *request) deleteCookie(c *cookie) { r.writeCookie(c, "", "") }
+// expireCookies deletes those of the named cookies that the request has.
+func (r *request) expireCookies(c *cookie, names ...string) {
+	for _, name := range names {
+		if r.valueAtLocation("cookie", name) != "" {
+			r.setCookie(name, r.cookieAttributes(c).String()+websession.Expired)
+		}
+	}
+}
+
+// setCookie replaces the response's Set-Cookie value for a name. rest is what follows the "=".
+func (r *request) setCookie(name, rest string) {
+	r.cookies = slices.DeleteFunc(r.cookies, func(line string) bool { return strings.HasPrefix(line, name+"=") })
+	r.cookies = append(r.cookies, name+"="+rest)
+}
 
 // reportCookieClash logs an upstream's cookie that overwrites the session cookie. An upstream may delete it, to log the user out.
 func (r *request) reportCookieClash() {
@@ -224,4 +257,10 @@ func (r *request) issuedBytes() (n int) {
 		n += len(line)
 	}
 	return n
+}
+
+// cookiesFit reports whether the new cookies fit in the response, and in later requests beside those of other logins.
+func (r *request) cookiesFit() bool {
+	issued := r.issuedBytes()
+	return issued <= websession.MaxIssuedBytes && issued+r.otherLoginBytes() <= maxHostBytes
 }

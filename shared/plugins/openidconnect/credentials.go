@@ -181,6 +181,7 @@ func (r *request) hideCredential() {
 		websession.RemoveCookies(r.x, r.sessions.cookie.names...)
 		if r.SessionRemember {
 			websession.RemoveCookies(r.x, r.sessions.remember.names...)
+			r.hideCookies(r.sessions.remember.mayHaveName)
 		}
 		return
 	}

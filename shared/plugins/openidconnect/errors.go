@@ -20,7 +20,8 @@ var (
 	errRestartLogin      = errors.New("the provider asks to start the login again")
 	errLoginDeclined     = errors.New("the provider returned error")
 	errSessionLost       = errors.New("the browser logged in twice, but has no valid session on this route; " +
-		"its session_cookie_* fields must fit the URL, and its client and session_* fields must equal those of the callback's route")
+		"its session_cookie_name, client and other session_* fields must equal those of the callback's route, " +
+		"and the cookie's domain and path must fit the URL")
 )
 
 // operatorError is a failure that points to a mistake in the plugin's config or at the provider. It is

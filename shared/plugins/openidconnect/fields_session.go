@@ -93,8 +93,10 @@ func sessionFields() []schema.Field {
 		).Named("redis").Described("Redis for session_storage."),
 		boolField("session_hash_storage_key", false, "Hashes session IDs in Redis keys."),
 		stringField("session_audience", "default", "Sessions are valid only for configs with the same audience."),
-		enumListField("disable_session", nil, "Methods that do not start a session.", methodNames...),
-		schema.CookieName().Defaults("sluice_session").Named("session_cookie_name").Described("Name of the session cookie."),
+		enumListField("disable_session", nil,
+			"Methods that do not start a session. Unset, only authorization_code starts one if auth_methods has it; [] lets every method.", methodNames...),
+		schema.CookieName().Defaults(defaultSessionCookie).Named("session_cookie_name").
+			Described("Name of the session cookie. The default gets a suffix if another login has it."),
 		schema.Path().Defaults("/").Named("session_cookie_path").Described("Path of the session cookie."),
 		stringField("session_cookie_domain", nil, "Domain of the session cookie, for one login on all hosts under it."),
 		enumField("session_cookie_same_site", "Lax", "SameSite attribute of the session cookie.", sameSite...),
@@ -105,7 +107,7 @@ func sessionFields() []schema.Field {
 		numberField("session_rolling_timeout", 3600, "Seconds after which a session expires unless a request renewed it; 0 disables."),
 		numberField("session_absolute_timeout", 86400, "Seconds after the login at which a session expires; 0 disables."),
 		boolField("session_remember", false, "Sets a persistent cookie that restores the session."),
-		schema.CookieName().Defaults("sluice_remember").Named("session_remember_cookie_name").Described("Name of the persistent cookie."),
+		schema.CookieName().Defaults(defaultRememberCookie).Named("session_remember_cookie_name").Described("Name of the persistent cookie."),
 		numberField("session_remember_rolling_timeout", 604800, "Rolling timeout of the persistent cookie, in seconds."),
 		numberField("session_remember_absolute_timeout", 2592000, "Absolute timeout of the persistent cookie, in seconds."),
 		websession.HeadersField("session_request_headers").Described("Session-* headers to send upstream."),
@@ -121,7 +123,7 @@ type sessionConfig struct {
 	Redis                          redisConfig `json:"redis"`
 	SessionHashStorageKey          bool        `json:"session_hash_storage_key"`
 	SessionAudience                string      `json:"session_audience"`
-	DisableSession                 methodSet   `json:"disable_session"`
+	DisableSession                 *methodSet  `json:"disable_session"`
 	SessionCookieName              string      `json:"session_cookie_name"`
 	SessionCookiePath              string      `json:"session_cookie_path"`
 	SessionCookieDomain            string      `json:"session_cookie_domain"`

@@ -76,15 +76,9 @@ func (l *pendingLogin) nonce() string {
 // loginCookies yields the name suffix and the value of each login cookie in the request.
 func (r *request) loginCookies() iter.Seq2[string, string] {
 	return func(yield func(suffix, value string) bool) {
-		for _, f := range r.x.Request.Header.Fields() {
-			if !pdk.EqualFold(f.Name, "Cookie") {
-				continue
-			}
-			for pair := range strings.SplitSeq(f.Value, ";") {
-				name, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
-				if suffix, ok := strings.CutPrefix(name, r.sessions.loginPrefix); ok && isLoginSuffix(suffix) && !yield(suffix, value) {
-					return
-				}
+		for name, value := range r.requestCookies() {
+			if suffix, ok := strings.CutPrefix(name, r.sessions.loginPrefix); ok && isLoginSuffix(suffix) && !yield(suffix, value) {
+				return
 			}
 		}
 	}

@@ -42,6 +42,7 @@ func (r *request) logout() error {
 
 	var tokens tokenSet
 	if r.session.ID != "" {
+		r.x.LabelCaller(r.session.Label)
 		if err := r.deleteStoredSession(); err != nil {
 			return err
 		}

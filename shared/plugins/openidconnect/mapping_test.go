@@ -70,7 +70,7 @@ func TestHeaders(t *testing.T) {
 			config += `,"@_` + name + `_header":"` + name + `"`
 		}
 		send := func(config string, request pdktest.Request) func(string) string {
-			r := p.gateway(strings.ReplaceAll(config, "@", side)).expect(200, request)
+			r := p.gateway(sessionsForAll+strings.ReplaceAll(config, "@", side)).expect(200, request)
 			if side == "upstream" {
 				return r.Upstream.Get
 			}

@@ -178,6 +178,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if r.admitted == nil {
 		p.stripReservedHeaders(x)
 	}
+	if p.HideCredentials && p.sessions.cookie.shared && p.AuthMethods.has(bySession) {
+		r.hideCookies(isDefaultName) // also those of other logins
+	}
 	return err
 }
 
@@ -246,7 +249,7 @@ func (r *request) admitIdentity(id *identity, consumer *entity.Consumer, groups 
 	if r.method == 0 {
 		r.method = id.Method
 	}
-	startsSession := r.method != bySession && r.AuthMethods.has(bySession) && !r.DisableSession.has(r.method)
+	startsSession := r.startsSession(r.method)
 	returnsToPage := r.LoginAction == "" && r.login != nil && startsSession
 	if returnsToPage || (r.LoginAction == "redirect" && r.login != nil) {
 		r.markLoginDone() // before the session, which gets the room that is left for cookies

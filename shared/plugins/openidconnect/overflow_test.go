@@ -70,7 +70,7 @@ func TestLargeSessionDuringControlPlaneOutage(t *testing.T) {
 func TestLargeBearerTokenStartsNoSession(t *testing.T) {
 	p := newProvider(t)
 	p.setGroups(100)
-	g, request := p.gateway(`"session_secret":"s"`), bearer(p.token(p.accessClaims))
+	g, request := p.gateway(sessionsForAll+`"session_secret":"s"`), bearer(p.token(p.accessClaims))
 	for range 2 {
 		assertEqual(t, g.expect(200, request).Get("Set-Cookie"), "")
 	}

@@ -16,9 +16,12 @@ var (
 )
 
 var pluginSchema = &schema.Schema{
-	Name:         "openid-connect",
-	Fields:       []schema.Field{schema.NoConsumer(), schema.ProtocolsHTTP(), configField()},
-	TransformFor: omitDefaultSalt,
+	Name:   "openid-connect",
+	Fields: []schema.Field{schema.NoConsumer(), schema.ProtocolsHTTP(), configField()},
+	TransformFor: func(o schema.Object, op schema.Op, stored schema.Object) error {
+		storeCookieNames(o, stored)
+		return omitDefaultSalt(o, op, stored)
+	},
 }
 
 func configField() schema.Field {
@@ -34,7 +37,8 @@ func configField() schema.Field {
 	f.Shorthands = renamedFields()
 	f.Check = checkConfig
 	f.CheckName = "openid_connect"
-	return f.DefaultingNulls(saltField, "credential_claim", "introspection_hint", "login_tokens", "scopes", "upstream_access_token_header")
+	return f.DefaultingNulls(saltField, "credential_claim", "introspection_hint", "login_tokens", "scopes", "upstream_access_token_header",
+		"session_cookie_name", "session_remember_cookie_name") // for these two, see storeCookieNames
 }
 
 func unsupportedFields() []schema.Field {

@@ -24,7 +24,10 @@ type session struct {
 	OverflowUntil int64 `json:"o,omitempty"`
 	// LocalTokens is the key of the tokens on the node that could not write the record, or "".
 	LocalTokens string `json:"k,omitempty"`
+	// Label names the user in the log of a logout, which verifies no tokens.
+	Label string `json:"n,omitempty"`
 
+	cookie   string // the value in the request
 	tokens   string // the encrypted tokenSet
 	restored bool
 	// saved is set once this request has tried to write the session's record.
@@ -47,7 +50,23 @@ const (
 	// maxSessionTTL is the lifetime, in seconds, of the cookies and Redis keys of sessions that have no
 	// timeout.
 	maxSessionTTL = 400 * 24 * 3600
+	// maxLabel is the most bytes of a user's name that a session keeps.
+	maxLabel = 256
 )
+
+// startsSession reports whether a caller who was authenticated by m gets a session.
+func (c *config) startsSession(m authMethod) bool {
+	switch {
+	case m == bySession || !c.AuthMethods.has(bySession):
+		return false
+	case c.DisableSession != nil:
+		return !c.DisableSession.has(m)
+	}
+	// Beside a browser login, sessions are for that login. Other callers send their credential with every request.
+	return m == byCode || !c.AuthMethods.has(byCode)
+}
+
+func (s *session) keepLabel(id *identity) { s.Label = id.label[:min(len(id.label), maxLabel)] }
 
 func (r *request) startSession(id *identity) error {
 	if id.Method == byKongOAuth2 {
@@ -56,7 +75,7 @@ func (r *request) startSession(id *identity) error {
 
 	binding := websession.Binding(r.x, r.SessionBind)
 	timeouts := r.sessions.cookie.timeouts
-	reusable := r.method != byCode && len(r.cookies) == 0
+	reusable := r.method != byCode && len(r.cookies) == 0 && !r.hasDefaultCookies()
 	if s := id.issued.Load(); reusable && s != nil && s.binding == binding && s.https == r.isHTTPS() {
 		if s.ID == "" {
 			return nil // the tokens are known to be too large
@@ -79,6 +98,7 @@ func (r *request) startSession(id *identity) error {
 		Rolled:   r.now,
 		Touched:  r.now,
 	}}
+	r.session.keepLabel(id)
 	err := r.storeTokens(id.tokenSet, true)
 	if err == nil {
 		err = r.writeSession(r.method&(byCode|byPassword) != 0)
@@ -108,6 +128,10 @@ func (r *request) resumeSession() (*identity, error) {
 	timeouts := r.sessions.cookie.timeouts
 	changed := s.restored || s.NeedsTouch(timeouts, r.now) || s.NeedsRenewal(timeouts, r.now)
 	id, err := r.sessionIdentity()
+	if err == nil && r.sendsAnotherToken(id) {
+		r.session = session{}
+		return nil, nil
+	}
 	if err == nil && r.needsRefresh(id) {
 		id, err = r.refreshSession(id)
 		changed = true
@@ -130,16 +154,27 @@ func (r *request) resumeSession() (*identity, error) {
 
 	r.method = bySession
 	if !s.restored {
-		r.x.MarkVerified(r.readCookie(&r.sessions.cookie))
+		r.x.MarkVerified(s.cookie)
 	}
 	if !changed {
 		return id, nil
 	}
+	s.keepLabel(id)
 	s.Rolled = r.now
 	s.Touched = r.now
 	extendErr := r.extendStoredSession()
 	writeErr := r.writeSession(true)
 	return id, errors.Join(extendErr, writeErr)
+}
+
+// sendsAnotherToken reports whether a bearer token started the session, and the request has a different one.
+// After any other kind of login, the Authorization header may belong to the application.
+func (r *request) sendsAnotherToken(id *identity) bool {
+	if id.Method&byAccessToken == 0 || !r.AuthMethods.has(byAccessToken) {
+		return false
+	}
+	token := r.bearerToken()
+	return token != "" && token != id.Access
 }
 
 func (r *request) sessionIdentity() (*identity, error) {
@@ -187,12 +222,19 @@ func (r *request) cookiePurpose(c *cookie) string {
 	return r.x.Text.Concat("session ", c.names[0], websession.Binding(r.x, r.SessionBind))
 }
 
+// readSession sets r.session from the first cookie that holds a live session of this login.
 func (r *request) readSession(c *cookie) bool {
-	value := r.readCookie(c)
-	if value == "" {
-		return false
+	for name, value := range r.requestCookies() {
+		if value != "" && c.mayHaveName(name) && r.openSession(c, r.joinChunks(c, value)) {
+			return true
+		}
 	}
+	return false
+}
+
+func (r *request) openSession(c *cookie, value string) bool {
 	s := &r.session
+	s.cookie = value
 	value, s.tokens, _ = strings.Cut(value, ".")
 	err := json.Unmarshal(r.decryptValue(value, r.cookiePurpose(c)), s)
 	if err != nil || s.Expired(c.timeouts, r.now) || r.records.logouts.has(r.x, sessionKey(s.ID)) {
@@ -214,7 +256,7 @@ func (r *request) writeSession(mayOverflow bool) error {
 	}
 	if r.session.OverflowUntil == 0 {
 		before := slices.Clone(r.cookies)
-		if err := r.writeSessionCookies("." + r.session.tokens); err != nil || r.issuedBytes() <= websession.MaxIssuedBytes {
+		if err := r.writeSessionCookies("." + r.session.tokens); err != nil || r.cookiesFit() {
 			return err
 		}
 		r.cookies = before

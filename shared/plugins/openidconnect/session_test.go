@@ -14,6 +14,9 @@ import (
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 
+// sessionsForAll lets tokens and passwords start sessions too.
+const sessionsForAll = `"disable_session":[],`
+
 // startRedisStorage starts Redis, and returns the config fields that store sessions in it.
 func startRedisStorage(t *testing.T) string {
 	t.Helper()
@@ -67,7 +70,7 @@ func TestForeignSessionsAreRefused(t *testing.T) {
 func TestSessionOptions(t *testing.T) {
 	p := newProvider(t)
 	assertEqual(t, p.gateway(`"disable_session":["password"]`).expect(200, alice).Get("Set-Cookie"), "")
-	g := p.gateway(`"session_bind":["ip"],"session_cookie_name":"sid","session_cookie_path":"/a","session_cookie_domain":"a.test",` +
+	g := p.gateway(sessionsForAll + `"session_bind":["ip"],"session_cookie_name":"sid","session_cookie_path":"/a","session_cookie_domain":"a.test",` +
 		`"session_cookie_same_site":"Strict","session_cookie_http_only":false`).withCookies(cookieJar{})
 	g.prepare = func(x *pdk.Exchange) { x.Request.ForwardedProto = "https" }
 	line := g.expect(200, alice).Get("Set-Cookie")
@@ -146,8 +149,8 @@ func TestRefresh(t *testing.T) {
 
 func TestLogout(t *testing.T) {
 	test := func(t *testing.T, p *provider, config string) {
-		config += `,"logout_uri_suffix":"/out","logout_query_arg":"q","logout_post_arg":"b","logout_revoke":true,` +
-			`"revocation_token_param_name":"t","logout_redirect_uri":["http://app.test"]`
+		config = sessionsForAll + `"logout_uri_suffix":"/out","logout_query_arg":"q","logout_post_arg":"b","logout_revoke":true,` +
+			`"revocation_token_param_name":"t","logout_redirect_uri":["http://app.test"],` + config
 		a, b := p.gateway(config).withCookies(cookieJar{}), p.gateway(config)
 
 		for i, logout := range []pdktest.Request{post("/a/out", ""), post("/?q&post_logout_redirect_uri=x", ""), post("/", "b=1")} {
@@ -169,7 +172,7 @@ func TestLogout(t *testing.T) {
 		a.login(200, home)
 		copied := b.withCookies(maps.Clone(a.jar))
 		p.editUnderLock(func() { p.down = true })
-		assertEqual(t, p.gateway(config+`,"logout_revoke":false,"logout_methods":["GET"]`).
+		assertEqual(t, p.gateway(strings.TrimSuffix(config, ",")+`,"logout_revoke":false,"logout_methods":["GET"]`).
 			withCookies(a.jar).
 			expect(302, get("/out")).
 			Get("Location"), "http://app.test")
@@ -202,7 +205,7 @@ func TestControlPlaneOutage(t *testing.T) {
 func TestRedisKeysAndOutage(t *testing.T) {
 	testkit.Integration(t)
 	p, server := newProvider(t), redistest.Start(t)
-	g := p.gateway(fmt.Sprintf(
+	g := p.gateway(sessionsForAll + fmt.Sprintf(
 		`"session_storage":"redis","redis":{"port":%d,"password":%q,"prefix":"p"},"session_hash_storage_key":true,"downstream_session_id_header":"id"`,
 		server.Port, redistest.Password)).
 		withCookies(cookieJar{})
@@ -214,4 +217,51 @@ func TestRedisKeysAndOutage(t *testing.T) {
 	server.Stop()
 	assertEqual(t, g.expect(503, home).Get("Set-Cookie"), "")
 	g.withCookies(nil).expect(200, bearer(p.token(nil)))
+}
+
+func TestOnlyBrowserLoginsStartSessions(t *testing.T) {
+	p := newProvider(t)
+	for config, want := range map[string]bool{
+		``:                       false,
+		everyMethod:              false,
+		`"disable_session":null`: false,
+		`"auth_methods":["authorization_code","session","bearer","password","client_credentials"]`: false,
+		`"auth_methods":["session","bearer","password","client_credentials"]`:                      true,
+		`"disable_session":[]`:           true,
+		`"disable_session":["userinfo"]`: true,
+	} {
+		for _, r := range []pdktest.Request{bearer(p.token(nil)), alice, basic("app:machine-secret")} {
+			result := p.gateway(config).expect(200, r)
+			if got := result.Get("Set-Cookie") != ""; got != want {
+				t.Errorf("%s: a session starts: %t, want %t", config, got, want)
+			}
+		}
+	}
+}
+
+func TestSessionOfATokenYieldsToAnotherToken(t *testing.T) {
+	p := newProvider(t)
+	bob := bearer(p.token(object{"sub": "bob"}))
+	for _, config := range []string{``, `"auth_methods":["bearer","session"]`} {
+		client := p.gateway(config).withCookies(cookieJar{})
+		client.expect(200, bearer(p.token(nil)))
+		assertEqual(t, client.expect(200, bob).Exchange.CallerLabel(), "bob")
+		client.expect(401, bearer("a.b.c"))
+	}
+
+	browser := p.gateway(``).withCookies(cookieJar{})
+	user := browser.login(200, home).Exchange.CallerLabel()
+	for _, r := range []pdktest.Request{bob, bearer("the-application's"), basic("the:application's")} {
+		assertEqual(t, browser.expect(200, r).Exchange.CallerLabel(), user)
+	}
+}
+
+func TestLogoutNamesTheUser(t *testing.T) {
+	p := newProvider(t)
+	p.idClaims = object{"preferred_username": "ali"}
+	g := p.gateway(withLogout).withCookies(cookieJar{})
+	g.login(200, home)
+	p.advanceClock(400) // the tokens have expired
+	assertEqual(t, g.expect(302, logOut).Exchange.CallerLabel(), "ali")
+	assertEqual(t, g.expect(302, logOut).Exchange.CallerLabel(), "")
 }
