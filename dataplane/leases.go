@@ -24,10 +24,11 @@ func (d *DataPlane) openLeases() (*lease.Node, error) {
 	}
 
 	node, err := lease.OpenNode(lease.NodeOptions{
-		Path:         filepath.Join(d.s.Path("prefix"), "leases.state"),
-		Key:          key,
-		PreviousKeys: previous,
-		Logger:       d.log.Named("lease"),
+		Path:            filepath.Join(d.s.Path("prefix"), "leases.state"),
+		Key:             key,
+		PreviousKeys:    previous,
+		AwaitConnection: func(ctx context.Context) { d.client.AwaitFirstAttempt(ctx) }, // d.client is set before any table runs
+		Logger:          d.log.Named("lease"),
 	})
 	if err != nil {
 		return nil, err

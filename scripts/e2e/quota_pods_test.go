@@ -5,8 +5,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/sluice-gateway/sluice/scripts/e2e/process"
+	"github.com/sluice-gateway/sluice/scripts/e2e/relay"
 	"github.com/sluice-gateway/sluice/shared/postgrestest"
 )
 
@@ -96,4 +98,20 @@ func TestPodLearnsTheNumberOfNodesWithoutTheDatabase(t *testing.T) {
 	if got := exhaustLimit(t, c.addNode(), "/one"); got != 10 {
 		t.Errorf("the third node admitted %d of 30, want 10", got)
 	}
+}
+
+// The connection takes longer than a lease call may.
+func TestDistantNodeThatRestartsAdmitsNoUsedUpCustomer(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0)
+	addPayingCustomer(c, 2)
+	far, link := c.addRelayedNode()
+	far.stop()
+	c.addNode().callAs("alice", 200, 200, 429)
+
+	link.SetDistance(500 * time.Millisecond)
+	link.Set(relay.Distant)
+	far.start()
+	far.awaitReady()
+	far.callAs("alice", 429)
 }

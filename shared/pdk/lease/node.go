@@ -35,6 +35,9 @@ type NodeOptions struct {
 	Key []byte
 	// PreviousKeys are tried too when the file is read. A nil key stands for plaintext.
 	PreviousKeys [][]byte
+	// AwaitConnection, if set, is called before each lease call. It blocks while the node makes its first
+	// connection, which at a distance takes longer than a call may.
+	AwaitConnection func(context.Context)
 	// Logger may be nil.
 	Logger hclog.Logger
 }
@@ -44,7 +47,9 @@ type NodeOptions struct {
 type Node struct {
 	file *stateFile // nil for the private Node of a Table made by New
 	stop context.CancelFunc
-	work sync.WaitGroup
+	// awaitConnection may be nil.
+	awaitConnection func(context.Context)
+	work            sync.WaitGroup
 	// offline is set from a failed call until one succeeds. Meanwhile only probes are sent.
 	offline atomic.Bool
 	// nodes is the last known number of connected nodes, or 0.
@@ -100,6 +105,7 @@ func OpenNode(o NodeOptions) (*Node, error) {
 	n := newNode()
 	n.file = file
 	n.stop = stop
+	n.awaitConnection = o.AwaitConnection
 	n.nodes.Store(int64(file.nodes))
 	n.work.Go(func() { file.run(ctx) })
 	return n, nil

@@ -34,6 +34,10 @@ type result struct {
 // again with each response to an earlier call: a queue that moves is no outage.
 func (s *sender) call(ctx context.Context, requests []pdk.LeaseRequest) (r result) {
 	n := s.node
+	if n.awaitConnection != nil {
+		n.awaitConnection(ctx)
+	}
+
 	isClear := n.flow.isClear(len(requests))
 	sent := time.Now()
 	r.sent = sent

@@ -182,6 +182,9 @@ type Client struct {
 	canFailOver atomic.Bool
 	// hurried is set by Hurry.
 	hurried atomic.Bool
+	// firstAttempt is closed by endFirstAttempt, once the node knows whether it can reach a control plane.
+	firstAttempt    chan struct{}
+	endFirstAttempt func()
 
 	mu       sync.Mutex
 	status   Status
@@ -227,6 +230,8 @@ func New(o Options) (*Client, error) {
 	}
 
 	c := &Client{o: o, log: o.Logger, state: newState(), trimSignal: make(chan struct{}, 1), retrySignal: make(chan struct{}, 1)}
+	c.firstAttempt = make(chan struct{})
+	c.endFirstAttempt = sync.OnceFunc(func() { close(c.firstAttempt) })
 	var err error
 	if c.decoder, err = newDecoder(); err != nil {
 		return nil, err
@@ -284,6 +289,10 @@ func (c *Client) Run(ctx context.Context) error {
 	}()
 	defer c.closeReplacement()
 
+	giveUp := time.AfterFunc(firstAttemptGrace, c.endFirstAttempt)
+	defer giveUp.Stop()
+	defer c.endFirstAttempt()
+
 	wait := backoff{min: c.o.MinBackoff, max: c.o.MaxBackoff}
 	for ctx.Err() == nil {
 		c.attempt(ctx, &wait)
@@ -300,6 +309,7 @@ func (c *Client) attempt(ctx context.Context, wait *backoff) {
 	c.mu.Unlock()
 
 	connected, hint, err := c.runSession(ctx)
+	c.endFirstAttempt()
 	if ctx.Err() != nil {
 		c.updateStatus(func(f *Status) { f.Connected = false })
 		return

@@ -23,6 +23,9 @@ const (
 	// failoverGrace is how long a plugin's request waits for a new session after the previous one was
 	// lost.
 	failoverGrace = time.Second
+	// firstAttemptGrace is how long the first connection may take before it counts as an outage. It needs about
+	// five round trips.
+	firstAttemptGrace = 3 * time.Second
 )
 
 // leaveWhenUnfit ends the session once its control plane is unfit and a fit one is found.
@@ -108,16 +111,31 @@ func (c *Client) setSession(s *session, a *requestMux) {
 	}
 }
 
+// AwaitFirstAttempt waits while a node that has started from its cache connects for the first time.
+func (c *Client) AwaitFirstAttempt(ctx context.Context) {
+	c.mu.Lock()
+	c.expectFirstSessionLocked()
+	c.mu.Unlock()
+	select {
+	case <-c.firstAttempt:
+	case <-ctx.Done():
+	}
+}
+
+func (c *Client) expectFirstSessionLocked() {
+	if !c.hadSession && c.reconnected == nil {
+		c.lost = time.Now()
+		c.reconnected = make(chan struct{})
+	}
+}
+
 // awaitSession returns the current session's requestMux, or nil. During a failover it waits up to
 // failoverGrace for the next session, so that plugins that depend on the control plane keep working.
 // It waits likewise for the first session: a node serves its cached configuration before it connects.
 func (c *Client) awaitSession(ctx context.Context) *requestMux {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.hadSession && c.reconnected == nil {
-		c.lost = time.Now()
-		c.reconnected = make(chan struct{})
-	}
+	c.expectFirstSessionLocked()
 	if reconnected := c.reconnected; reconnected != nil && (c.canFailOver.Load() || !c.hadSession) {
 		ctx, cancel := context.WithDeadline(ctx, c.lost.Add(failoverGrace))
 		defer cancel()

@@ -152,7 +152,7 @@ func (a *requestMux) roundTrip(ctx context.Context, m *configv1.Ask) (*configv1.
 	if errors.Is(err, errTooLarge) {
 		return nil, fmt.Errorf("%w: %w", pdk.ErrWriteRefused, err)
 	}
-	if errors.Is(err, errCongested) {
+	if errors.Is(err, errCongested) || errors.Is(err, errStalled) {
 		return nil, err
 	}
 	if err != nil {

@@ -37,6 +37,25 @@ func (c *client) waitConnected(t *testing.T) {
 	testkit.WaitFor(t, "a session", func() bool { return c.Status().Connected })
 }
 
+// The control plane reads nothing, so the stream's window fills.
+func TestRequestEndsWithItsContextOnAStalledStream(t *testing.T) {
+	t.Parallel()
+	c := newFakeControlPlane(t)
+	node := c.start(&applier{}, nil)
+	c.acceptNode(time.Minute)
+	node.waitConnected(t)
+
+	write := pdk.EntityWrite{Op: pdk.WriteInsert, Kind: "oauth2_tokens", Body: make([]byte, 3<<20)}
+	for range 10 {
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+		err := node.Control("oauth2").Write(ctx, write)
+		cancel()
+		if !errors.Is(err, pdk.ErrControlPlaneUnreachable) {
+			t.Fatalf("Write() = %v, want %v", err, pdk.ErrControlPlaneUnreachable)
+		}
+	}
+}
+
 func TestPluginRequests(t *testing.T) {
 	t.Parallel()
 	c := newFakeControlPlane(t)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 	"golang.org/x/time/rate"
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
@@ -37,6 +38,8 @@ var (
 	errTooLarge  = errors.New("the message is too large for the configuration stream")
 	errTooFast   = errors.New("the node has sent too many large results; try again in a few seconds")
 	errCongested = fmt.Errorf("%w: the stream is congested: %w", pdk.ErrControlPlaneUnreachable, lease.ErrNotSent)
+	// After errStalled, the message may still arrive.
+	errStalled = fmt.Errorf("%w: the stream has stalled", pdk.ErrControlPlaneUnreachable)
 )
 
 // buffers pools the memory of encoded Asks, which would otherwise be much of a busy node's garbage.
@@ -47,7 +50,7 @@ func newSendBudget() *rate.Limiter { return rate.NewLimiter(sendRate, sendBurst)
 // send is sendUntil for a message that waits for as long as the stream lasts.
 func (s *session) send(m *configv1.SyncRequest) error { return s.sendUntil(nil, m) }
 
-// sendUntil is the only way onto the stream. It waits for its turn until giveUp is closed. After errTooLarge,
+// sendUntil is the only way onto the stream. It waits until giveUp is closed, which may be nil. After errTooLarge,
 // errTooFast or errCongested, nothing was sent and the stream is intact.
 func (s *session) sendUntil(giveUp <-chan struct{}, m *configv1.SyncRequest) (err error) {
 	size := proto.Size(m)
@@ -62,17 +65,37 @@ func (s *session) sendUntil(giveUp <-chan struct{}, m *configv1.SyncRequest) (er
 			return err
 		}
 	}
+	encoded := new(grpc.PreparedMsg) // the caller may reuse the memory of m as soon as it has given up
+	if err := encoded.Encode(s.stream, m); err != nil {
+		return err
+	}
 
 	select {
 	case s.sending <- struct{}{}:
 	case <-giveUp:
 		return errCongested
 	}
+
+	if giveUp == nil {
+		return s.sendInTurn(encoded)
+	}
+	sent := make(chan error, 1)
+	go func() { sent <- s.sendInTurn(encoded) }() // on a silent link, it blocks until the session ends
+	select {
+	case err := <-sent:
+		return err
+	case <-giveUp:
+		return errStalled
+	}
+}
+
+// sendInTurn sends a message, and releases s.sending.
+func (s *session) sendInTurn(m *grpc.PreparedMsg) error {
 	defer func() { <-s.sending }()
 	if s.closed {
 		return io.EOF
 	}
-	return s.stream.Send(m)
+	return s.stream.SendMsg(m)
 }
 
 // compress wraps a message. The names in lease requests mostly repeat each other, so a report shrinks several times.
@@ -119,7 +142,7 @@ func checkAskItems(items int) error {
 
 // sendResult sends the result of a command, or else why it cannot.
 func (s *session) sendResult(r *configv1.CommandResult) {
-	r.Error = strings.ToValidUTF8(r.GetError(), "") // a message that cannot be encoded ends the stream
+	r.Error = strings.ToValidUTF8(r.GetError(), "") // or it could not be encoded
 	m := &configv1.SyncRequest{Message: &configv1.SyncRequest_CommandResult{CommandResult: r}}
 	err := s.send(m)
 	if errors.Is(err, errTooLarge) || errors.Is(err, errTooFast) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -120,7 +121,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 	if err != nil {
 		return false, 0, err
 	}
-	defer func() { _ = conn.Close() }()
+	defer closeSoon(conn) //nolint:contextcheck // it runs when ctx is done
 
 	stopping := ctx
 	defer func() {
@@ -197,6 +198,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 	})
 	s.requests = newRequestMux(s.sendUntil)
 	c.setSession(s, s.requests)
+	c.endFirstAttempt()
 	if c.o.QuotaResets != nil {
 		s.work.Go(func() { c.followQuotaResets(ctx) })
 	}
@@ -225,6 +227,16 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 		}
 	}
 	return true, 0, s.cancelCauseOr(ctx, readErr)
+}
+
+// closeSoon closes a connection, and waits at most leaveTimeout for that. On a silent link, it takes many seconds.
+func closeSoon(conn io.Closer) {
+	ctx, closed := context.WithTimeout(context.Background(), leaveTimeout)
+	go func() {
+		defer closed()
+		_ = conn.Close()
+	}()
+	<-ctx.Done()
 }
 
 // closeStreamGracefully closes the stream gracefully. It sends the remaining traffic metrics and half-closes, so that

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/sluice-gateway/sluice/shared/atomicfile"
 	"github.com/sluice-gateway/sluice/shared/retry"
@@ -18,13 +19,14 @@ type Send func(context.Context, *Batch) error
 // speed says how hard a delivery presses.
 type speed struct {
 	inFlight int           // batches
+	counts   int64         // in those batches together
 	spread   time.Duration // the time over which the batches are spread
 }
 
 var (
 	// gently leaves a slow link to urgent calls. A control plane that shares the node's CPUs gets no burst.
-	gently = speed{inFlight: 2, spread: 3 * time.Second}
-	atOnce = speed{inFlight: maxSources}
+	gently = speed{inFlight: 2, counts: batchSize, spread: 3 * time.Second}
+	atOnce = speed{inFlight: maxSources, counts: maxSources * batchSize}
 )
 
 // deliver sends the queued batches, those of each source in order. After a failure, it only awaits those in flight.
@@ -36,6 +38,7 @@ func (o *Outbox) deliver(ctx context.Context, send Send, s speed) error {
 
 	senders, untilFailure := errgroup.WithContext(ctx)
 	senders.SetLimit(s.inFlight)
+	room := semaphore.NewWeighted(s.counts)
 	for _, queue := range sources {
 		senders.Go(func() error {
 			for _, b := range queue {
@@ -48,7 +51,13 @@ func (o *Outbox) deliver(ctx context.Context, send Send, s speed) error {
 				}
 
 				o.seal(b)
-				if err := send(ctx, b); err != nil {
+				size := min(int64(b.len()), s.counts)
+				if err := room.Acquire(untilFailure, size); err != nil {
+					return err
+				}
+				err := send(ctx, b)
+				room.Release(size)
+				if err != nil {
 					return err
 				}
 				o.drop(b)
