@@ -21,6 +21,8 @@ const (
 	defaultRememberCookie = "sluice_remember"
 	// nameSuffixLength is the number of hexadecimal digits in the suffix.
 	nameSuffixLength = 8
+	// maxSessionCookies is the number of a request's cookies that are tried as sessions, because each is decrypted.
+	maxSessionCookies = 32
 )
 
 // storeCookieNames stores the default in place of a null name, for which data planes of 0.11.0 have another
@@ -68,6 +70,22 @@ func (r *request) requestCookies() iter.Seq2[string, string] {
 	}
 }
 
+// sessionCookies yields the request's cookies that may hold a session of any login.
+func (r *request) sessionCookies() iter.Seq2[string, string] {
+	return func(yield func(name, value string) bool) {
+		left := maxSessionCookies
+		for name, value := range r.requestCookies() {
+			if !isDefaultName(name) && name != r.SessionCookieName && name != r.SessionRememberCookieName {
+				continue
+			}
+			left--
+			if !yield(name, value) || left == 0 {
+				return
+			}
+		}
+	}
+}
+
 // mayHaveName reports whether some login with the same configured name could give its cookie this name.
 func (c *cookie) mayHaveName(name string) bool {
 	return name == c.names[0] || (c.shared && isVariant(name, c.names[0]))
@@ -97,15 +115,21 @@ func (r *request) owns(c *cookie, name, value string) bool {
 	var s session
 	if json.Unmarshal(r.decryptValue(sealed, r.cookiePurpose(c)), &s) != nil {
 		// With session_bind, it may be this login's cookie from another address, which must not outlive a logout.
-		return len(r.SessionBind) > 0 && name == c.names[0]
+		return name == c.names[0] && (len(r.SessionBind) > 0 || r.lacksKeyOf(sealed))
 	}
 	return slices.ContainsFunc(r.clients, func(client idp.Client) bool { return client.ID == s.Client })
+}
+
+// lacksKeyOf reports whether a value was encrypted with a generated key that has not reached this node yet.
+func (r *request) lacksKeyOf(sealed string) bool {
+	key, _, found := strings.Cut(sealed, "~")
+	return found && r.SessionSecret == nil && key != secretKeyName && r.records.cipher(r.x, key) == nil
 }
 
 // nameToWrite returns the name under which this login's cookie replaces no other's.
 func (r *request) nameToWrite(c *cookie) string {
 	taken := false
-	for name, value := range r.requestCookies() {
+	for name, value := range r.sessionCookies() {
 		if r.owns(c, name, value) {
 			return name
 		}
@@ -119,7 +143,7 @@ func (r *request) nameToWrite(c *cookie) string {
 
 // otherLoginBytes returns the size of the request's cookies that belong to other logins.
 func (r *request) otherLoginBytes() (n int) {
-	for name, value := range r.requestCookies() {
+	for name, value := range r.sessionCookies() {
 		if isDefaultName(name) && !r.owns(&r.sessions.cookie, name, value) && !r.owns(&r.sessions.remember, name, value) {
 			n += len(name) + len(value)
 		}
@@ -141,12 +165,7 @@ func (r *request) hideCookies(matches func(name string) bool) {
 	}
 }
 
-// hasDefaultCookies reports whether the request has cookies on which the names of new ones depend.
-func (r *request) hasDefaultCookies() bool {
-	for name := range r.requestCookies() {
-		if isDefaultName(name) {
-			return true
-		}
-	}
-	return false
+// writesPlainNames reports whether the new cookies get no suffix.
+func (r *request) writesPlainNames() bool {
+	return r.nameToWrite(&r.sessions.cookie) == r.SessionCookieName && r.nameToWrite(&r.sessions.remember) == r.SessionRememberCookieName
 }

@@ -23,6 +23,9 @@ const (
 	chunkSize = 3800
 	maxChunks = 4
 
+	// secretKeyName is the name of the key that session_secret gives.
+	secretKeyName = "s"
+
 	// maxHostBytes is how much of a Cookie header's 8 KiB the tokens of all logins may take.
 	maxHostBytes = 5000
 )
@@ -111,7 +114,7 @@ func (r *request) cipherFor(key, purpose string) (*websession.Cipher, string) {
 
 // encryptValue encrypts plain and returns "<key name>~<ciphertext>".
 func (r *request) encryptValue(plain []byte, purpose string) (string, error) {
-	key := "s"
+	key := secretKeyName
 	if r.SessionSecret == nil {
 		key = r.records.currentKey(r.x)
 	}
@@ -209,7 +212,7 @@ func (r *request) deleteCookie(c *cookie) {
 		name, _, _ := strings.Cut(line, "=")
 		return c.mayHaveName(name)
 	})
-	for name, value := range r.requestCookies() {
+	for name, value := range r.sessionCookies() {
 		switch {
 		case !r.owns(c, name, value):
 		case name == c.names[0]:
@@ -262,5 +265,6 @@ func (r *request) issuedBytes() (n int) {
 // cookiesFit reports whether the new cookies fit in the response, and in later requests beside those of other logins.
 func (r *request) cookiesFit() bool {
 	issued := r.issuedBytes()
-	return issued <= websession.MaxIssuedBytes && issued+r.otherLoginBytes() <= maxHostBytes
+	isBrowser := r.method&(byCode|bySession) != 0
+	return issued <= websession.MaxIssuedBytes && (!isBrowser || issued+r.otherLoginBytes() <= maxHostBytes)
 }

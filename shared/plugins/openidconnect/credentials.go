@@ -176,13 +176,15 @@ func (r *request) findSecretPair(m authMethod, allowed []string, nameArg, secret
 }
 
 func (r *request) hideCredential() {
-	if r.method == bySession {
+	if r.method == bySession || r.ignoredSession {
 		r.hideLoginCookies()
 		websession.RemoveCookies(r.x, r.sessions.cookie.names...)
 		if r.SessionRemember {
 			websession.RemoveCookies(r.x, r.sessions.remember.names...)
 			r.hideCookies(r.sessions.remember.mayHaveName)
 		}
+	}
+	if r.method == bySession {
 		return
 	}
 

@@ -2,6 +2,7 @@ package openidconnect
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"net/url"
 	"slices"
@@ -36,6 +37,9 @@ func (r *request) logout() error {
 		return r.x.WithReason("a browser prefetched the logout URL").Exit(400, "A prefetch does not log out")
 	}
 
+	if r.SessionSecret != nil && r.sessions.cipher == nil { // the session would be back with the secret
+		return idp.Unavailable("log out", errors.New("session_secret is not resolved"))
+	}
 	if err := r.loadSession(); err != nil {
 		return err
 	}

@@ -149,6 +149,8 @@ type request struct {
 	login *pendingLogin
 	// session is the current session; its ID is "" if there is none.
 	session session
+	// ignoredSession means that the request has a session, and another caller's credential.
+	ignoredSession bool
 	// admitted is the identity of the request once it is accepted.
 	// cookies are the Set-Cookie values to add to the response.
 	admitted *identity
@@ -178,7 +180,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if r.admitted == nil {
 		p.stripReservedHeaders(x)
 	}
-	if p.HideCredentials && p.sessions.cookie.shared && p.AuthMethods.has(bySession) {
+	if p.HideCredentials && p.AuthMethods.has(bySession) {
 		r.hideCookies(isDefaultName) // also those of other logins
 	}
 	return err

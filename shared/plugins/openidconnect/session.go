@@ -2,6 +2,8 @@ package openidconnect
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -26,6 +28,8 @@ type session struct {
 	LocalTokens string `json:"k,omitempty"`
 	// Label names the user in the log of a logout, which verifies no tokens.
 	Label string `json:"n,omitempty"`
+	// Basic is the basicName of the request that started the session.
+	Basic string `json:"u,omitempty"`
 
 	cookie   string // the value in the request
 	tokens   string // the encrypted tokenSet
@@ -75,7 +79,7 @@ func (r *request) startSession(id *identity) error {
 
 	binding := websession.Binding(r.x, r.SessionBind)
 	timeouts := r.sessions.cookie.timeouts
-	reusable := r.method != byCode && len(r.cookies) == 0 && !r.hasDefaultCookies()
+	reusable := r.method != byCode && len(r.cookies) == 0 && r.writesPlainNames()
 	if s := id.issued.Load(); reusable && s != nil && s.binding == binding && s.https == r.isHTTPS() {
 		if s.ID == "" {
 			return nil // the tokens are known to be too large
@@ -99,6 +103,9 @@ func (r *request) startSession(id *identity) error {
 		Touched:  r.now,
 	}}
 	r.session.keepLabel(id)
+	if r.method&(byPassword|byClientCredentials) != 0 {
+		r.session.Basic = r.basicName()
+	}
 	err := r.storeTokens(id.tokenSet, true)
 	if err == nil {
 		err = r.writeSession(r.method&(byCode|byPassword) != 0)
@@ -128,7 +135,8 @@ func (r *request) resumeSession() (*identity, error) {
 	timeouts := r.sessions.cookie.timeouts
 	changed := s.restored || s.NeedsTouch(timeouts, r.now) || s.NeedsRenewal(timeouts, r.now)
 	id, err := r.sessionIdentity()
-	if err == nil && r.sendsAnotherToken(id) {
+	if err == nil && (r.sendsAnotherToken(id) || r.sendsAnotherName()) {
+		r.ignoredSession = true
 		r.session = session{}
 		return nil, nil
 	}
@@ -177,6 +185,25 @@ func (r *request) sendsAnotherToken(id *identity) bool {
 	return token != "" && token != id.Access
 }
 
+// sendsAnotherName is sendsAnotherToken for Basic authentication.
+func (r *request) sendsAnotherName() bool {
+	if r.session.Basic == "" {
+		return false
+	}
+	name := r.basicName()
+	return name != "" && name != r.session.Basic
+}
+
+// basicName returns a short digest of the name in the request's Basic authentication, or "".
+func (r *request) basicName() string {
+	pair := r.findSecretPair(byPassword|byClientCredentials, []string{"header"}, "", "")
+	if pair.name == "" {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(pair.name))
+	return hex.EncodeToString(sum[:8])
+}
+
 func (r *request) sessionIdentity() (*identity, error) {
 	s := &r.session
 	return r.cachedIdentity(s.ID, s.tokens, func() (*identity, error) {
@@ -222,14 +249,19 @@ func (r *request) cookiePurpose(c *cookie) string {
 	return r.x.Text.Concat("session ", c.names[0], websession.Binding(r.x, r.SessionBind))
 }
 
-// readSession sets r.session from the first cookie that holds a live session of this login.
+// readSession sets r.session from the cookie that holds this login's latest live session. A browser can have several,
+// because it sends none with a cross-site callback.
 func (r *request) readSession(c *cookie) bool {
-	for name, value := range r.requestCookies() {
-		if value != "" && c.mayHaveName(name) && r.openSession(c, r.joinChunks(c, value)) {
-			return true
+	var latest session
+	for name, value := range r.sessionCookies() {
+		isLive := value != "" && c.mayHaveName(name) && r.openSession(c, r.joinChunks(c, value))
+		if isLive && r.session.LoggedIn >= latest.LoggedIn {
+			latest = r.session
 		}
+		r.session = session{}
 	}
-	return false
+	r.session = latest
+	return latest.ID != "" && r.useClient(latest.Client)
 }
 
 func (r *request) openSession(c *cookie, value string) bool {

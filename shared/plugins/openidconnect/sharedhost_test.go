@@ -161,3 +161,36 @@ func TestStoredNullKeepsTheOldCookieNames(t *testing.T) {
 	g.login(200, home)
 	assertEqual(t, g.jar.sessionCookies(), "remember session")
 }
+
+func TestLatestOfTwoSessionsCounts(t *testing.T) {
+	p := newProvider(t)
+	var cookies []string
+	for _, user := range []string{"ann", "bob"} {
+		p.idClaims = object{"preferred_username": user}
+		g := p.gateway(``).withCookies(cookieJar{})
+		g.login(200, home)
+		cookies = append(cookies, g.jar["sluice_session"])
+		p.advanceClock(1)
+	}
+	both := get("/", "Cookie", "sluice_session_0123abcd="+cookies[0]+"; sluice_session="+cookies[1])
+	assertEqual(t, p.gateway(``).expect(200, both).Exchange.CallerLabel(), "bob")
+}
+
+func TestLogoutDeletesACookieWhoseKeyTheNodeLacks(t *testing.T) {
+	g := newProvider(t).gateway(withLogout).withCookies(cookieJar{"sluice_session": "unknown~sealed"})
+	g.expect(302, logOut)
+	assertEqual(t, g.jar.sessionCookies(), "")
+}
+
+func TestSessionOfANameYieldsToAnotherName(t *testing.T) {
+	client := newProvider(t).gateway(`"auth_methods":["password","client_credentials","session"],"session_cookie_name":"sid"`).withCookies(cookieJar{})
+	first := client.expect(200, alice).Upstream.Get("Authorization")
+	client.expect(401, basic("bob:wrong"))
+	assertEqual(t, client.expect(200, home).Upstream.Get("Authorization"), first)
+
+	other := client.expect(200, basic("app:machine-secret"))
+	if other.Upstream.Get("Authorization") == first {
+		t.Error("another name is served with the session's token")
+	}
+	assertEqual(t, other.Upstream.Get("Cookie"), "")
+}
