@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,6 +20,26 @@ var asCSV = headers{"Accept", "text/csv"}
 // pastUsage is a period that ended long enough ago.
 func pastUsage() string {
 	return "/usage?to=" + time.Now().UTC().AddDate(0, 0, -2).Format(time.DateOnly)
+}
+
+// countAlice sends requests as Alice, and returns once the node has counted them. It counts a request after the
+// response, but before the next request on the connection.
+func (n *node) countAlice(requests int) {
+	t := n.client.t
+	t.Helper()
+	conn, err := net.DialTimeout("tcp", strings.TrimPrefix(n.base, "http://"), waitTimeout)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close() }()
+	_ = conn.SetDeadline(time.Now().Add(waitTimeout))
+
+	const start = "GET /api HTTP/1.1\r\nHost: localhost\r\n"
+	_, _ = io.WriteString(conn, strings.Repeat(start+"apikey: alice\r\n\r\n", requests)+start+"Connection: close\r\n\r\n")
+	responses, err := io.ReadAll(conn)
+	if err != nil || strings.Count(string(responses), "HTTP/1.1 200") != requests {
+		t.Fatalf("got %q and %v, want %d responses with 200", responses, err, requests)
+	}
 }
 
 // expectExport expects the first export to have Alice's requests.
@@ -50,7 +72,7 @@ func TestUsageExportFailsWhileTheDiskIsFull(t *testing.T) {
 	n := c.addNode()
 	c.addNode("--traffic_report", "off").callAs("alice", 200)
 	free := fillDisk(t, disk)
-	n.callAs("alice", 200, 200, 200)
+	n.countAlice(3)
 
 	expectRefusedExport(t, c, "undelivered requests: 3", n.nodeID(), "no space left on device")
 	expectAllWords(t, c.cli().mustFail("usage", "--csv"), "incomplete")
@@ -77,7 +99,7 @@ func TestUnwritableLedgerIsAProblem(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(obstacle, "file"), 0o750); err != nil {
 		t.Fatal(err)
 	}
-	n.callAs("alice", 200)
+	n.countAlice(1)
 	expectRefusedExport(t, c, "the ledger cannot be written")
 	c.awaitFleetChecks("store_unwritable")
 
@@ -95,11 +117,11 @@ func TestUsageExportIsCompleteRightAfterAnOutage(t *testing.T) {
 		c := newCluster(t, 0, settings...)
 		addCustomers(c, "", nil, "alice")
 		n := c.addNode()
-		n.callAs("alice", 200)
+		n.countAlice(1)
 		expectExport(c, 1)
 
 		c.control.stop()
-		n.callAs("alice", 200, 200)
+		n.countAlice(2)
 		c.startControlFrom("")
 		expectExport(c, 3)
 	})
@@ -114,13 +136,13 @@ func TestUsageExportAsksTheNodesOfAllControlPlanes(t *testing.T) {
 	onA, onB := a.addNode(), b.addNode()
 	a.awaitState(onB, "applied")
 	for round := 1; round <= 10; round++ {
-		onA.callAs("alice", 200)
-		onB.callAs("alice", 200)
+		onA.countAlice(1)
+		onB.countAlice(1)
 		expectExport(a, 2*round)
 	}
 
 	db.SQL(t, "ALTER TABLE sluice.usage_days ADD CONSTRAINT broken CHECK (false) NOT VALID")
-	onB.callAs("alice", 200)
+	onB.countAlice(1)
 	expectRefusedExport(t, a, "undelivered requests: 1", onB.nodeID(), "broken")
 	a.get(pastUsage(), asCSV)
 	testkit.WaitFor(t, "a warning", func() bool { return a.get("/usage").text("incomplete") != "" })
@@ -130,7 +152,7 @@ func TestUsageExportAsksTheNodesOfAllControlPlanes(t *testing.T) {
 	db.SQL(t, "ALTER SYSTEM SET default_transaction_read_only = on")
 	db.SQL(t, "SELECT pg_reload_conf()")
 	testkit.WaitFor(t, "a write to fail", func() bool { return a.try("POST", "/consumers", object{"username": "bob"}).status >= 500 })
-	onB.callAs("alice", 200)
+	onB.countAlice(1)
 	expectRefusedExport(t, a)
 	db.SQL(t, "ALTER SYSTEM SET default_transaction_read_only = off")
 	db.SQL(t, "SELECT pg_reload_conf()")
@@ -142,7 +164,7 @@ func TestFrozenNodeDoesNotHangTheUsageExport(t *testing.T) {
 	addCustomers(c, "", nil, "alice")
 	n := c.addNode()
 	id := n.nodeID()
-	n.callAs("alice", 200)
+	n.countAlice(1)
 	n.signal(syscall.SIGSTOP)
 	defer n.signal(syscall.SIGCONT)
 
@@ -164,7 +186,7 @@ func TestUpgradeFromReleaseExportsTheUsageOfOldNodes(t *testing.T) {
 	old.awaitReady()
 
 	free := fillDisk(t, disk)
-	old.callAs("alice", 200)
+	old.countAlice(1)
 	testkit.WaitFor(t, "a warning", func() bool { return c.get("/usage").text("incomplete") != "" })
 	expectRefusedExport(t, c, old.nodeID(), "no space left on device")
 	c.get(pastUsage(), asCSV)
