@@ -68,9 +68,13 @@ func (r *windowRow) saved() (lease.Saved, error) {
 
 		values := [8]int64{4: r.LastRequest}
 		copy(values[:], stored)
+		used := values[0]
+		if knowsUnused := len(stored) > 3; knowsUnused {
+			used = max(used, values[1]-values[3]) // a grant for a waiting request is used, even if no report says so
+		}
 		w.Shares = append(w.Shares, lease.SavedShare{
 			Process:    process,
-			Used:       uint64(values[0]),
+			Used:       uint64(used),
 			Taken:      uint64(values[1]),
 			LastReport: values[4],
 			Foldable:   values[7] == 1,
