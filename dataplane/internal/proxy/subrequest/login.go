@@ -46,14 +46,13 @@ func (lin *Lineage) BeginLogin(x *pdk.Exchange, instance *plan.Instance, access 
 func (lin *Lineage) EndLogin(x *pdk.Exchange, instance *plan.Instance) {
 	last := len(lin.logins) - 1
 	pending := &lin.logins[last]
-	before := &pending.caller
+	pending.instance = instance
 
-	added, authenticated := x.CallerSince(before)
+	var authenticated bool
+	pending.caller, authenticated = x.CallerSince(&pending.caller) // in place, because each copy enlarges the stack
 	if !authenticated {
 		lin.logins = slices.Delete(lin.logins, last, last+1)
-		return
 	}
-	*pending = login{instance: instance, caller: added}
 }
 
 // parentLogin returns the parent's login that replaces the access phase of instance, or nil if the phase must run.
