@@ -69,7 +69,8 @@ func (r *windowRow) saved() (lease.Saved, error) {
 		values := [8]int64{4: r.LastRequest}
 		copy(values[:], stored)
 		used := values[0]
-		if knowsUnused := len(stored) > 3; knowsUnused {
+		knowsUnused := len(stored) > 3 && values[2] > 0 // an imported share has no sequence number
+		if knowsUnused {
 			used = max(used, values[1]-values[3]) // a grant for a waiting request is used, even if no report says so
 		}
 		w.Shares = append(w.Shares, lease.SavedShare{
