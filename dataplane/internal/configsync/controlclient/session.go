@@ -121,7 +121,7 @@ func (c *Client) runSession(ctx context.Context) (connected bool, hint time.Dura
 	if err != nil {
 		return false, 0, err
 	}
-	defer closeSoon(conn) //nolint:contextcheck // it runs when ctx is done
+	defer closeSoon(conn)
 
 	stopping := ctx
 	defer func() {
