@@ -4,7 +4,7 @@ import { memberOf, withField, type Field, type Values } from '@/api/schemas'
 import { valueAt, withValue } from '@/components/form/values'
 
 const secondsPerDay = 86_400
-const description = 'For a window of a day or more, cluster is proposed: with local counters, each node admits the whole limit, and a new node starts from zero.'
+const description = 'For a window of a day or more, cluster is proposed: with local counters, each node admits the whole limit, and a new one starts from zero.'
 
 /** Whether a value, or any value within it, is a window of a day or more. */
 function hasLongWindow(value: unknown, name = ''): boolean {
