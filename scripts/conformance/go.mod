@@ -6,7 +6,7 @@ require (
 	github.com/sluice-gateway/sluice/scripts/e2e v0.0.0
 	github.com/sluice-gateway/sluice/shared v0.0.0
 	sigs.k8s.io/gateway-api v1.7.1
-	sigs.k8s.io/gateway-api/conformance v1.7.0
+	sigs.k8s.io/gateway-api/conformance v1.7.1
 	sigs.k8s.io/yaml v1.6.0
 )
 
