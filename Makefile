@@ -9,7 +9,7 @@ SHELL := bash
 MAKEFLAGS += --no-builtin-rules --warn-undefined-variables
 
 # The version of untagged builds. The commit hash is appended.
-VERSION ?= 0.12.0-dev
+VERSION ?= 0.13.0-dev
 build    = VERSION='$(VERSION)' PGO='$(or $(PGO),off)' scripts/build.sh
 build_without_pgo = VERSION='$(VERSION)' PGO=off scripts/build.sh
 # Tests and the builds inside tests use the flags of scripts/build.sh, so that they share its build cache.
@@ -60,8 +60,8 @@ PGO_SECONDS ?= 72
 PGO ?=
 # The baseline commit for buf breaking; see scripts/base.sh.
 BASE ?=
-# The commit of the last release, 0.11.0, with which upgrades, mixed clusters and rollbacks must work.
-LAST_RELEASE ?= 0ec3fcb0
+# The commit of the last release, 0.12.0, with which upgrades, mixed clusters and rollbacks must work.
+LAST_RELEASE ?= c47c2e0a
 # The folder with its binaries, which are built from git once.
 RELEASE_BIN ?= bin/releases/$(LAST_RELEASE)
 

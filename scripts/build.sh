@@ -28,7 +28,7 @@ for name in "${@:2}"; do
   esac
 done
 commit=${COMMIT-$(git rev-parse --short=12 HEAD 2>/dev/null || true)}
-version=${VERSION:-0.12.0-dev}${commit:+"+$commit"}
+version=${VERSION:-0.13.0-dev}${commit:+"+$commit"}
 export CGO_ENABLED=0
 
 # show_progress turns the package names that go build -v prints into a count, and passes other lines through.

@@ -11,7 +11,7 @@
 # BIN is a folder with binaries to use instead of compiling them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-version=${VERSION:-0.12.0-dev}
+version=${VERSION:-0.13.0-dev}
 repository=${REPOSITORY:-sluice}
 arch=${PLATFORM:-linux/$(go env GOARCH)}
 arch=${arch#linux/}

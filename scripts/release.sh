@@ -11,7 +11,7 @@ out=${1:-bin/release}
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
 commit=${COMMIT-$(git rev-parse --short=12 HEAD 2>/dev/null || true)}
-version=${VERSION:-0.12.0-dev}
+version=${VERSION:-0.13.0-dev}
 # Archived files get the commit's timestamp.
 epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || echo 0)}
 read -ra platforms <<<"${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}"

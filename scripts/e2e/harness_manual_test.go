@@ -42,7 +42,7 @@ var standardTools = []string{
 }
 
 // previousRelease is the folder in which the recovery page expects the binaries to roll back to.
-const previousRelease = "/opt/sluice-0.11.0"
+const previousRelease = "/opt/sluice-0.12.0"
 
 // listMistakes prints the problems of a page's configuration, without the faults that pages cause on purpose.
 const listMistakes = `problems=$(curl -fsS -H "Kong-Admin-Token: $(cat state/admin.token)" http://localhost:8001/clustering/problems)

@@ -14,10 +14,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/testkit/tlstest"
 )
 
-// loginFields sets the fields of openid-connect whose defaults differ from those of 0.11.0.
-const loginFields = `"login_action": "redirect", "login_tokens": ["access_token"], "preserve_query_args": true, ` +
-	`"forbidden_destroy_session": false, "session_cookie_name": "sid", "session_remember_cookie_name": "rid"`
-
 // promotedDocument is what staging and production both have, each with its own IDs, which start with $ID.
 // Staging also has the entities of promotedAdditions in place of the comments.
 const promotedDocument = `_format_version: "3.0"
@@ -25,8 +21,8 @@ ca_certificates: [{id: 00000000-0000-4000-8000-000000000001, cert: $CA}]
 services:
 - {id: $ID01, name: shop, host: shop.test, routes: [{id: $ID02, name: orders, paths: [/orders]}]}
 plugins:
-- {id: $ID03, name: openid-connect, route: orders, config: {issuer: "https://id.test", ` + loginFields + `}}
-- {id: $ID04, name: rate-limiting, consumer_group: gold, config: {minute: 5, redis: {ssl_verify: true}}}
+- {id: $ID03, name: openid-connect, route: orders, config: {issuer: "https://id.test"}}
+- {id: $ID04, name: rate-limiting, consumer_group: gold, config: {minute: 5}}
 - {id: $ID05, name: request-termination, consumer_group: gold, enabled: false}
 consumer_groups:
 - {id: $ID06, name: gold}
@@ -181,7 +177,7 @@ func promotedEntities(c *cluster) map[string]any {
 // A release stores no cache_tokens_salt, or the default one from a newer dump. After an upgrade both mean the
 // same, so no file rewrites the plugin, and nodes get nothing that could end a session.
 func TestUpgradeFromReleaseKeepsTheSalt(t *testing.T) {
-	const plugin = `{"name": "openid-connect", "config": {"issuer": "https://id.test", "cache_tokens_salt": %s, ` + loginFields + `}}`
+	const plugin = `{"name": "openid-connect", "config": {"issuer": "https://id.test", "cache_tokens_salt": %s}}`
 	const document = `{"_format_version": "3.0", "services": [
 	  {"name": "a", "host": "a.test", "plugins": [` + plugin + `]},
 	  {"name": "b", "host": "b.test", "plugins": [` + plugin + `]}]}`

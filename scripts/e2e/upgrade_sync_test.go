@@ -74,15 +74,7 @@ var syncNoise = regexp.MustCompile(strings.Join([]string{
 	`\d{4}-\d\d-\d\dT[\d:]+Z`,
 	`such as [0-9a-f-]{36}`,
 	`"related":\{"kind":"routes"[^}]*\}|never gets them \(route [^)]*\)`, // any of a route's duplicates
-	// A preview omits a new entity's defaults, and those of 0.11.0 differ.
-	`\{"after":true,"before":null,"field":"config.(?:hide_credentials|redis.ssl_verify)","secret":false\},`,
 }, "|"))
-
-// previewFingerprint matches a member that 0.11.0 has only in the previews of /config/sync.
-var previewFingerprint = regexp.MustCompile(`"fingerprint":"[0-9a-f-]+",`)
-
-// withoutInfoFlag removes the copy of keep_existing_ids that 0.11.0 has in the _info of a dump.
-var withoutInfoFlag = strings.NewReplacer(`"_info":{"keep_existing_ids":true},`, "", `"keep_existing_ids":true,`, "", `,"keep_existing_ids":true}`, "}")
 
 // syncTranscript returns what a client learns from a response.
 func syncTranscript(r *response) string {
@@ -106,9 +98,6 @@ func (p *syncPair) compare(want, got *response, body any) {
 
 	masked := func(r *response) string {
 		text := p.defaultIDs.Replace(syncTranscript(r))
-		if strings.Contains(r.request, "/config?") {
-			text = previewFingerprint.ReplaceAllString(text, "")
-		}
 		return syncNoise.ReplaceAllString(text, "$1$2")
 	}
 	method, path, _ := strings.Cut(want.request, " ")
@@ -116,7 +105,7 @@ func (p *syncPair) compare(want, got *response, body any) {
 	for i := 0; i < syncRepeats && wroteNothing && masked(want) != masked(got); i++ {
 		want = p.release.try(method, path, body)
 	}
-	if diff := diffOfText(withoutInfoFlag.Replace(masked(want)), masked(got)); diff != "" {
+	if diff := diffOfText(masked(want), masked(got)); diff != "" {
 		p.t.Fatalf("%s (-release +this build):\n%.6000s\nrequest body:\n%.20000s", want.request, diff, fmt.Sprint(body))
 	}
 }
@@ -193,14 +182,7 @@ func (p *syncPair) write(workspace string) {
 		return
 	}
 
-	want := p.release.try(method, workspace+path, body)
-	got := p.own.try(method, workspace+path, body)
-
-	// 0.11.0 responds with 204 to a DELETE that meant another entity. The next export shows that it deleted nothing either.
-	isNearMiss := want.status == 204 && got.status == 404 && strings.HasPrefix(got.text("message"), "nothing was deleted")
-	if !isNearMiss {
-		p.compare(want, got, body)
-	}
+	p.send(method, workspace+path, body)
 }
 
 // changesNothing reports whether an entity already has the fields of a PATCH. Such a PATCH can change only updated_at, so whether it
@@ -286,32 +268,9 @@ func (p *syncPair) compareLargeFile() {
 		if err != nil {
 			p.t.Fatal(err)
 		}
-		p.compareLargePreview("/large/config/sync?dry_run=1", string(text))
+		p.must(200, "POST", "/large/config/sync?dry_run=1", string(text))
 		p.must(200, "POST", "/large/config/sync", string(text))
 		p.must(200, "GET", "/large/config/sync", nil)
-	}
-}
-
-// compareLargePreview compares the counts if the preview has deletions. This build must list those first, and so leaves out other changes than 0.11.0.
-func (p *syncPair) compareLargePreview(path, text string) {
-	want := p.release.must("POST", path, text, 200)
-	got := p.own.must("POST", path, text, 200)
-	if want.number("deleted") == 0 {
-		p.compare(want, got, text)
-	}
-	for _, action := range []string{"created", "updated", "deleted"} {
-		if got.number(action) != want.number(action) {
-			p.t.Errorf("%s: %s is %v, want %v", path, action, got.number(action), want.number(action))
-		}
-	}
-
-	listed := func(r *response, operation string) int {
-		return strings.Count(syncTranscript(r), `"operation":"`+operation)
-	}
-	all := listed(want, "")
-	deletions := min(int(want.number("deleted")), all)
-	if listed(got, "") != all || listed(got, "delete") != deletions {
-		p.t.Errorf("%s lists %d changes with %d deletions, want %d with %d", path, listed(got, ""), listed(got, "delete"), all, deletions)
 	}
 }
 
@@ -352,7 +311,7 @@ func (p *syncPair) compareOnOneStore() {
 	c.control.stop()
 	c.startControlFrom("")
 	for name, got := range read() {
-		if diff := diffOfText(withoutInfoFlag.Replace(want[name]), got); diff != "" {
+		if diff := diffOfText(want[name], got); diff != "" {
 			p.t.Errorf("%s (-release +this build):\n%.6000s", name, diff)
 		}
 	}

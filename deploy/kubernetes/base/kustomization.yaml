@@ -48,6 +48,6 @@ configMapGenerator:
       - GOMEMLIMIT=920MiB
 images:
   - name: sluice/controlplane
-    newTag: 0.12.0-dev
+    newTag: 0.13.0-dev
   - name: sluice/dataplane
-    newTag: 0.12.0-dev
+    newTag: 0.13.0-dev

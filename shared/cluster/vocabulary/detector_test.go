@@ -15,7 +15,7 @@ import (
 var record = flag.Bool("record", false, "write the vocabulary of the working tree as that of the last release")
 
 // recordedAt is the commit at which lastrelease.gz was written.
-const recordedAt = "0ec3fcb0"
+const recordedAt = "c47c2e0a"
 
 func stored() Set { return Stored(kindsOf(plugins.Bundled()), plugins.Bundled().Names()) }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // LastRelease is the only earlier version with which mixed clusters and rollbacks work.
-const LastRelease = "0.11.0"
+const LastRelease = "0.12.0"
 
 // Format versions of the store, its backups and the disk cache. A binary reads every format up to its own, and
 // refuses a newer one. Each release has a format of its own, even if no data needs it.
@@ -17,7 +17,7 @@ const (
 	// FirstFormat is that of data which names no format.
 	FirstFormat uint32 = 1
 	// LastReleaseFormat is the lowest format that this binary writes, so that releases before LastRelease refuse its data.
-	LastReleaseFormat uint32 = 6
+	LastReleaseFormat uint32 = 7
 	// CurrentFormat is the format of data with a feature that LastRelease lacks.
 	CurrentFormat = LastReleaseFormat + 1
 )
