@@ -20,8 +20,8 @@ import (
 )
 
 // openAdmin creates the Admin API and the checks whose results it reports.
-func (c *ControlPlane) openAdmin(context.Context) error {
-	revisions, err := history.New(history.Options{
+func (c *ControlPlane) openAdmin(context.Context) (err error) {
+	c.revisions, err = history.New(history.Options{
 		Store: c.store,
 		Kinds: catalog.StoredKinds(c.kinds, c.registry.Set),
 		Mask:  func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(c.kinds, kind, o) },
@@ -44,7 +44,7 @@ func (c *ControlPlane) openAdmin(context.Context) error {
 	}
 	c.problems = problems.New(c.runtimeChecks())
 
-	c.admin, err = admin.New(c.adminOptions(revisions)) //nolint:contextcheck // not tied to the startup context
+	c.admin, err = admin.New(c.adminOptions()) //nolint:contextcheck // not tied to the startup context
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (c *ControlPlane) runtimeChecks() problems.Options {
 	return checks
 }
 
-func (c *ControlPlane) adminOptions(revisions *history.History) admin.Options {
+func (c *ControlPlane) adminOptions() admin.Options {
 	var entities catalog.API = c.catalog
 	dbless := c.s.String("database") == "off"
 	if dbless {
@@ -97,7 +97,7 @@ func (c *ControlPlane) adminOptions(revisions *history.History) admin.Options {
 		Plugins:     c.registry.Set,
 		Filters:     c.filters,
 		Dialect:     dialect.Of(c.s.String("kong_version")),
-		History:     revisions,
+		History:     c.revisions,
 		Declarative: c.declarative,
 		DBLess:      dbless,
 		Batches:     c.batches,

@@ -26,13 +26,14 @@ import (
 func (c *ControlPlane) openCatalog(ctx context.Context) error {
 	return runStages(ctx,
 		c.lockPrefix,
-		c.selectStoreFile,
+		c.dropSecondStore,
 		c.copyKongDatabase,
 		c.openStore,
 		c.loadPlugins,
 		c.openKongWatcher,
 		c.prepareWrites,
 		c.createCatalog,
+		c.removeStartupMark,
 	)
 }
 
@@ -48,6 +49,15 @@ func (c *ControlPlane) lockPrefix(context.Context) error {
 	}
 	c.onClose(unlock)
 	return nil
+}
+
+// dropSecondStore migrates a prefix in which release 0.12.0 has loaded a startup file.
+func (c *ControlPlane) dropSecondStore(context.Context) error {
+	unused, err := state.DropSecondStore(c.s)
+	if unused != "" {
+		c.log.Warn(`the prefix had two stores, and the one that was used last stays in use; delete the other, or return to it with "restore"`, "other", unused)
+	}
+	return err
 }
 
 func (c *ControlPlane) openStore(ctx context.Context) error {
@@ -153,11 +163,12 @@ func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
 	}
 
 	c.declarative = declarative.New(declarative.Options{
-		Catalog: c.catalog,
-		Kinds:   c.kinds,
-		Plugins: c.registry.Set,
-		DBLess:  c.s.String("database") == "off",
-		Logger:  c.log,
+		Catalog:         c.catalog,
+		Kinds:           c.kinds,
+		Plugins:         c.registry.Set,
+		DBLess:          c.s.String("database") == "off",
+		DBLessIsImplied: c.s.ImpliesNoDatabase(),
+		Logger:          c.log,
 	})
 	return nil
 }

@@ -78,10 +78,9 @@ func rehearse(ctx context.Context, o Options, inspect func(*ControlPlane) error)
 		}
 		plane.logCollisions(ctx)
 		problemsErr := plane.problems.LogConfiguration(ctx)
-		returnErr := c.checkReturn(plane.store)
 		inspectErr := inspect(plane)
 		closeErr := plane.Close()
-		return errors.Join(claimErr, problemsErr, returnErr, inspectErr, closeErr)
+		return errors.Join(claimErr, problemsErr, inspectErr, closeErr)
 	}))
 }
 

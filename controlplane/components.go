@@ -22,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/filters"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/hashmemo"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/alerts"
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/problems"
@@ -74,6 +75,7 @@ type ControlPlane struct {
 	kinds        *entity.Kinds
 	catalog      *catalog.Catalog
 	declarative  *declarative.Service
+	revisions    *history.History
 	collisions   *isolation.Scanner
 	problems     *problems.Checker
 	alerts       *alerts.Notifier // nil without alert_webhook_url

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +15,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/standing"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -59,10 +57,12 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context, open fileOpene
 	defer c.pluginCheck.loadingFile.Store(false)
 	deleted := deletions{}
 	ctx = batch.Observe(ctx, deleted.observe)
-	err = c.replaceWith(bulk.ForStartupFile(bulk.RememberHashes(ctx)), in, file.Setting+": ")
-	if errors.Is(err, store.ErrUnexpected) { // nodes release needs a running control plane
-		return fmt.Errorf("%s: this control plane has used another store; correct store_url, or delete %s to load the file into this one",
-			file.Setting, filepath.Join(c.s.Path("prefix"), standing.RecordFile))
+	load := c.declarative.ReplaceIf(func(tx store.WriteTx, loaded bulk.DeclareResult) error {
+		return c.acceptStartupFile(tx, loaded, deleted)
+	})
+	err = c.replaceWith(bulk.ForStartupFile(bulk.RememberHashes(ctx)), in, load, file.Setting+": ")
+	if errors.Is(err, declarative.ErrSkipsConsumers) {
+		return fmt.Errorf("%w; %s", err, chooseDatabase)
 	}
 	if err != nil {
 		return err
@@ -72,12 +72,7 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context, open fileOpene
 	if err := c.hashes.Save(); err != nil {
 		c.log.Warn("cannot remember password hashes; the next start computes them again", "error", err)
 	}
-
-	position, err := c.store.Position()
-	if err != nil {
-		return err
-	}
-	return state.NoteLoad(c.s, position.Revision)
+	return nil
 }
 
 func openStartupFile(ctx context.Context, file state.StartupFile) (*declarative.Input, error) {
@@ -106,6 +101,15 @@ func (d deletions) observe(kind, id string, body []byte) {
 		ofKind.firstIDs = append(ofKind.firstIDs, strings.Clone(id))
 	}
 	d[kind] = ofKind
+}
+
+// String returns the counts, such as "consumers: 2, routes: 1".
+func (d deletions) String() string {
+	var counts []string
+	for _, kind := range slices.Sorted(maps.Keys(d)) {
+		counts = append(counts, fmt.Sprintf("%s: %d", kind, d[kind].count))
+	}
+	return strings.Join(counts, ", ")
 }
 
 func (d deletions) log(log hclog.Logger, file state.StartupFile) {

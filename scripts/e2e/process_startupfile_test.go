@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,27 +59,25 @@ func TestKongComposeSettingsKeepTheStore(t *testing.T) {
 	})
 }
 
-func TestStartupFileRefusesWritesAndLeavesTheStore(t *testing.T) {
+func TestStartupFileUsesTheOneStore(t *testing.T) {
 	t.Parallel()
 	withEitherStartupSetting(t, func(t *testing.T, setting, variable string) {
 		g := newGateway(t, "KONG_CLUSTER_LISTEN="+process.FreeAddress()).startAndWait()
 		g.admin.must("POST", "/consumers", form("username", "written"), 201)
 		g.admin.must("POST", "/services", form("name", "s", "url", newEcho(t, "up").URL), 201)
-		g.admin.must("POST", "/services/s/routes", form("paths[]", "/kept"), 201)
+		revision := g.admin.must("POST", "/services/s/routes", form("paths[]", "/kept"), 201).header.Get("X-Sluice-Revision")
 		node := newGateway(t, "KONG_ROLE=data_plane", "SLUICE_JOIN="+filepath.Join(g.prefix, "join.token")).startAndWait()
 		node.await("/kept", 200)
 		g.stop()
-		readStore := func() string {
-			content, err := os.ReadFile(filepath.Join(g.prefix, "sluice.db"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			return string(content)
-		}
-		before := readStore()
 
-		g.env = append(g.env, variable)
-		for range 2 {
+		withoutFile := slices.Clip(g.env)
+		g.env = append(withoutFile, variable)
+		for _, command := range []string{"check", "start"} {
+			g.expect(command, 1, setting, "consumers: 1, routes: 1, services: 1", "database = off", "database = postgres")
+		}
+
+		for _, env := range [][]string{{variable, "KONG_DATABASE=off"}, {variable}} {
+			g.env = slices.Concat(withoutFile, env)
 			g.startAndWait()
 			g.admin.get("/consumers/declared")
 			g.admin.must("GET", "/consumers/written", nil, 404)
@@ -88,109 +87,37 @@ func TestStartupFileRefusesWritesAndLeavesTheStore(t *testing.T) {
 			g.stop()
 		}
 		g.expect("config show database", 0, "database = off", setting)
-		if readStore() != before {
-			t.Error("the store has changed")
-		}
 
-		g.env = append(g.env, "KONG_DATABASE=postgres")
+		g.env = withoutFile
 		g.startAndWait()
+		g.admin.must("GET", "/consumers/written", nil, 404)
+		g.expect("rollback --yes --include-consumers "+revision, 0)
 		g.admin.get("/consumers/written")
-		g.admin.must("GET", "/consumers/declared", nil, 404)
-		g.await("/kept", 200)
 		node.await("/kept", 200)
-		g.admin.must("POST", "/consumers", form("username", "later"), 201, waitForAll)
 	})
 }
 
-// startedOnACopy returns a running gateway whose store has the consumer "written" and the admin token "old". Its startup
-// file, the last of its variables, is at the returned path.
-func startedOnACopy(t *testing.T) (g *gateway, file string) {
-	t.Helper()
-	g = newGateway(t).startAndWait()
-	g.admin.must("POST", "/consumers", form("username", "written"), 201)
-	g.expect("admin-token create old role=admin", 0)
-	g.stop()
-
-	file = saveText(t, filepath.Join(t.TempDir(), "kong.yaml"), startupDocument)
-	g.env = append(g.env, "KONG_DECLARATIVE_CONFIG="+file)
-	return g.startAndWait(), file
-}
-
-func TestReturnFromAStartupFileKeepsRevocations(t *testing.T) {
-	t.Parallel()
-	g, file := startedOnACopy(t)
-	g.expect("admin-token revoke old", 0)
-	token := headers{"Kong-Admin-Token", strings.Fields(g.expect("admin-token create new role=admin", 0))[0]}
-	saveText(t, file, `{_format_version: "3.0"}`)
-	g.expect("reload", 0)
-	g.stop()
-
-	g.env = g.env[:len(g.env)-1]
-	g.expect("check", 1, "give the file again")
-	g.expect("start", 1, "give the file again")
-
-	g.env = append(g.env, "KONG_DATABASE=postgres", "KONG_ENFORCE_RBAC=on")
-	g.startAndWait()
-	g.admin.get("/consumers/written", token)
-	g.admin.get("/admin-tokens/new", token)
-	g.admin.must("GET", "/admin-tokens/old", nil, 404, token)
-}
-
-func TestStartWithoutAnUnchangedFileReturnsToTheStore(t *testing.T) {
-	t.Parallel()
-	g, _ := startedOnACopy(t)
-	g.stop()
-	g.env = g.env[:len(g.env)-1]
-	g.startAndWait().admin.get("/consumers/written")
-}
-
-// The last release opens the original, as a prefix without the copy does.
-func TestCopyEndsWhenTheOriginalIsUsed(t *testing.T) {
-	t.Parallel()
-	g, _ := startedOnACopy(t)
-	g.stop()
-
-	other := newGateway(t)
-	g.script("mkdir " + other.prefix + "; mv " + g.prefix + "/sluice.db " + other.prefix)
-	other.expect("admin-token revoke old", 0)
-	g.script("mv " + other.prefix + "/sluice.db " + g.prefix)
-
-	g.expect("admin-token create new role=admin", 0)
-	g.startAndWait().admin.must("GET", "/admin-tokens/old", nil, 404)
-	g.admin.get("/admin-tokens/new")
-}
-
-func TestDowngradeHandsOverTheAdminsOfTheCopy(t *testing.T) {
-	t.Parallel()
-	g, _ := startedOnACopy(t)
-	g.expect("admin-token revoke old", 0)
-	g.expect("downgrade --dry-run", 0, "stop the gateway")
-	g.expect("downgrade", 1, "stop the gateway")
-	g.stop()
-	g.expect("downgrade", 0, "can open the store")
-
-	other := newGateway(t)
-	g.script("mkdir " + other.prefix + "; mv " + g.prefix + "/sluice.db " + other.prefix)
-	other.expect("admin-token revoke old", 1)
-}
-
-func TestEncryptionKeyAppliesToTheOriginalToo(t *testing.T) {
-	t.Parallel()
-	g, _ := startedOnACopy(t)
-	g.expect("admin-token revoke old", 0)
-	first, second := strings.Repeat("1", 64), strings.Repeat("2", 64)
-	withFile := slices.Clip(g.env)
-	for _, keys := range [][]string{
-		{"SLUICE_STORE_ENCRYPTION_KEY=" + first},
-		{"SLUICE_STORE_ENCRYPTION_KEY=" + second, "SLUICE_STORE_ENCRYPTION_KEY_PREVIOUS=" + first, "KONG_DATABASE=off"},
-		{"SLUICE_STORE_ENCRYPTION_KEY=" + second, "KONG_DATABASE=postgres"},
-	} {
-		g.stop()
-		g.env = append(withFile, keys...)
-		g.startAndWait().admin.must("GET", "/admin-tokens/old", nil, 404)
-		g.script("if grep -q written " + g.prefix + "/sluice.db*; then exit 1; fi")
+// The last release runs a startup file on a copy of the store, and knows no mark.
+func TestUpgradeFromReleaseWithAStartupFile(t *testing.T) {
+	release := releaseBinaries(t)
+	backend := newEcho(t, "up").URL
+	file := filepath.Join(t.TempDir(), "kong.yaml")
+	keep := func(keys []string) {
+		saveText(t, file, fmt.Sprintf(`{_format_version: "3.0", services: [{name: s, url: %q, routes: [{name: r, paths: [/]}]}],
+			plugins: [{name: key-auth}], consumers: [{username: ann, keyauth_credentials: [{key: %s}]}]}`, backend, strings.Join(keys, "}, {key: ")))
 	}
-	g.admin.get("/consumers/written")
+	keys := []string{"a", "b", "c", "d", "e"}
+	keep(keys)
+	c := newClusterWithBinaries(t, release, 1, "--declarative_config", file)
+
+	// Each start revokes a key, and none follows a downgrade.
+	for i, dir := range []string{"", release, "", release} {
+		c.control.stop()
+		keep(keys[i+1:])
+		c.startControlFrom(dir)
+		eventually(t, waitTimeout, func() error { return c.nodes[0].try("GET", "/?apikey="+keys[i], nil).checkStatus(401) }, c.control)
+		c.nodes[0].get("/?apikey=e")
+	}
 }
 
 func TestStartupFileSeedsAPrefixWithoutAStore(t *testing.T) {

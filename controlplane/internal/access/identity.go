@@ -24,10 +24,6 @@ type Identity struct {
 
 func (i Identity) indexKey() string { return tokenDigest(fmt.Sprintf("%q%q", i.Issuer, i.Subject)) }
 
-func (i Identity) put(tx store.WriteTx, userID string) error {
-	return putRecord(tx, kindIdentities, userID, i.indexKey(), i)
-}
-
 // IdentityOf returns the identity that an admin is bound to, or the zero value.
 func (r *Realm) IdentityOf(u *User) (Identity, error) {
 	identity, err := getRecord[Identity](r.tx, kindIdentities, u.ID)
@@ -62,7 +58,7 @@ func (r *Realm) Bind(u *User, identity Identity) error {
 	if err != nil {
 		return err
 	}
-	return identity.put(r.write, u.ID)
+	return putRecord(r.write, kindIdentities, u.ID, identity.indexKey(), identity)
 }
 
 // Unbind lets the next login bind an admin. The previous person loses their sessions, token and groups.

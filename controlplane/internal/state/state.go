@@ -184,7 +184,7 @@ func RestoreOwner(prefix string) error {
 		return nil
 	}
 	names := []string{
-		StoreFile, settings.DeclaredStoreFile, originFile, ledgerFile, releasedWindowsFile, identity.CAFile, identity.CAKeyFile, LockName + ".lock",
+		StoreFile, settings.SecondStoreFile, ledgerFile, releasedWindowsFile, identity.CAFile, identity.CAKeyFile, LockName + ".lock",
 	}
 	for _, name := range names {
 		if err := os.Lchown(filepath.Join(prefix, name), int(owner.Uid), int(owner.Gid)); err != nil && !errors.Is(err, os.ErrNotExist) {

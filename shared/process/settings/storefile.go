@@ -12,8 +12,8 @@ import (
 const (
 	// StoreFile is the store of a control plane without PostgreSQL.
 	StoreFile = "sluice.db"
-	// DeclaredStoreFile takes its place while a startup file implies database = off.
-	DeclaredStoreFile = StoreFile + ".declared"
+	// SecondStoreFile is where release 0.12.0 loads a startup file. The next start migrates it.
+	SecondStoreFile = StoreFile + ".declared"
 )
 
 // startupFileKeys are the settings that give a startup file, in order of precedence.
@@ -41,7 +41,7 @@ func (l *loader) implyNoDatabase() {
 
 // hasStoreFile reports whether a prefix has a store, or may have one that this user cannot see.
 func hasStoreFile(prefix string) bool {
-	return slices.ContainsFunc([]string{StoreFile, DeclaredStoreFile}, func(name string) bool {
+	return slices.ContainsFunc([]string{StoreFile, SecondStoreFile}, func(name string) bool {
 		_, err := os.Lstat(filepath.Join(prefix, name))
 		return !errors.Is(err, fs.ErrNotExist)
 	})

@@ -108,8 +108,6 @@ func (c readCloser) Close() error { return c.close() }
 type RestoreOptions struct {
 	// KeepIdentity keeps the replaced store's identity.Snapshot, and discards the backup's.
 	KeepIdentity bool
-	// KeepAdmins does the same with its access.Snapshot. It needs KeepIdentity.
-	KeepAdmins bool
 }
 
 // Restore replaces the store with a backup file, or with standard input for "-". It increments the
@@ -155,19 +153,16 @@ func Restore(ctx context.Context, s *settings.Settings, file string, o RestoreOp
 		if err != nil || !o.KeepIdentity {
 			return err
 		}
-		if o.KeepAdmins {
-			if err := own.admins.Write(tx); err != nil {
-				return err
-			}
-		}
 		return own.Write(tx)
 	})
 	if err != nil {
 		return err
 	}
 
-	if err = state.PromoteDeclaredStore(s); err != nil { // or the next start with a database would undo the restore
-		return fmt.Errorf("restore: %w", err)
+	if !state.Shared(s) {
+		if _, err = state.DropSecondStore(s); err != nil { // or 0.12.0 could return to the other store, and so undo the restore
+			return fmt.Errorf("restore: %w", err)
+		}
 	}
 
 	_, _ = io.WriteString(notices, identityNotice(prefix, own.CAKey, theirs.CAKey, o.KeepIdentity)) // the restore must finish

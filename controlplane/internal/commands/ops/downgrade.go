@@ -19,8 +19,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/process/settings"
 )
 
-const stopForDowngrade = `stop the gateway and run "downgrade", which hands over its nodes and admins`
-
 // Downgrade prepares the store of a running or stopped control plane for the last release. If stored
 // features prevent that, it prints them and fails. With dryRun it changes nothing.
 func Downgrade(ctx context.Context, s *settings.Settings, dryRun bool, out io.Writer) error {
@@ -31,10 +29,6 @@ func Downgrade(ctx context.Context, s *settings.Settings, dryRun bool, out io.Wr
 
 	if len(d.Blockers) > 0 {
 		return refuseDowngrade(out, d.Blockers)
-	}
-	if state.UsesDeclaredStore(s) { // this is a dry run
-		_, err = fmt.Fprintf(out, "Sluice %s does not read the startup file's store: %s.\n", vocabulary.LastRelease, stopForDowngrade)
-		return err
 	}
 	_, err = io.WriteString(out, describeDowngrade(d, dryRun))
 	return err
@@ -74,9 +68,6 @@ func downgrade(ctx context.Context, s *settings.Settings, dryRun bool) (d skew.D
 	client, err := local.Dial(ctx, s.Path("prefix"))
 	if err == nil {
 		defer client.Close()
-		if !dryRun && state.UsesDeclaredStore(s) {
-			return d, errors.New("earlier releases do not read the startup file's store: " + stopForDowngrade)
-		}
 		return downgradeOnline(ctx, client, dryRun)
 	}
 	if !errors.Is(err, local.ErrNotRunning) {
@@ -84,15 +75,6 @@ func downgrade(ctx context.Context, s *settings.Settings, dryRun bool) (d skew.D
 	}
 	if err := state.Require(ctx, s); err != nil {
 		return d, err
-	}
-
-	if !dryRun && state.UsesDeclaredStore(s) {
-		if d, err = downgrade(ctx, s, true); err != nil || len(d.Blockers) > 0 { // the file's features count
-			return d, err
-		}
-		if err := LeaveDeclaredStore(ctx, s); err != nil {
-			return d, err
-		}
 	}
 
 	opened, err := state.Open(ctx, s, nil)

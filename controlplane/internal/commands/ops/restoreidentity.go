@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -55,9 +54,6 @@ func readReplaced(ctx context.Context, s *settings.Settings) (own replacedStore,
 
 	err = copied.View(ctx, func(tx store.Tx) (err error) {
 		if own.Snapshot, err = identity.ReadSnapshot(tx); err != nil {
-			return err
-		}
-		if own.admins, err = access.ReadSnapshot(tx); err != nil {
 			return err
 		}
 		return own.readLedgerKeys(tx)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/quotareset"
@@ -22,8 +21,6 @@ const (
 // replacedStore is what a restore may keep of the store that it replaces.
 type replacedStore struct {
 	identity.Snapshot
-
-	admins access.Snapshot
 
 	// The ledger keeps its later counts. They need the resets to name their counters, and the names of the
 	// consumers that the backup lacks.

@@ -41,10 +41,14 @@ func (c *Catalog) Declare(ctx context.Context, d bulk.Declaration) (out bulk.Dec
 		if out.Workspace, err = c.ensureWorkspace(tx, d.Workspace); err != nil {
 			return err
 		}
-		return c.bulkIn(out.Workspace).Replace(ctx, tx, &d, nil, func(_, _ string, before, after []byte) error {
+		err = c.bulkIn(out.Workspace).Replace(ctx, tx, &d, nil, func(_, _ string, before, after []byte) error {
 			out.Count(before, after)
 			return nil
 		})
+		if err != nil || d.Accept == nil {
+			return err
+		}
+		return d.Accept(tx, out)
 	})
 	if err == nil && d.Info().Confirms != 0 && c.o.OnConfirm != nil {
 		out.Position = c.o.OnConfirm(out.Position)

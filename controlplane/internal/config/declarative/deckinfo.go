@@ -48,6 +48,7 @@ func (f *flattener) readDeckInfo(v any) {
 	}
 	if f.info.SkipConsumers && f.s.o.DBLess && f.s.ignoredInfo != nil {
 		f.info.SkipConsumers = false
+		f.ignoresSkipConsumers = true
 		f.warn(docPath{"_info", "skip_consumers"}, "ignored with database = off, where the file is the only source of consumers")
 	}
 	f.info.Tags = f.readTags(section["select_tags"], docPath{"_info", "select_tags"})

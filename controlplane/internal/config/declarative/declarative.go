@@ -42,6 +42,8 @@ type Options struct {
 	Plugins *pluginset.Set
 	// DBLess means that documents are the only source of the configuration, so merging is not allowed.
 	DBLess bool
+	// DBLessIsImplied means that no operator has chosen DB-less mode: only the startup file implies it.
+	DBLessIsImplied bool
 	// Logger may be nil.
 	Logger hclog.Logger
 }
@@ -181,6 +183,9 @@ func (s *Service) parseAndDeclare(ctx context.Context, document io.Reader, o dec
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read document: %w", err)
+	}
+	if f.ignoresSkipConsumers && s.o.DBLessIsImplied && bulk.IsStartupFile(ctx) {
+		return nil, ErrSkipsConsumers
 	}
 
 	selection := f.info.Selection

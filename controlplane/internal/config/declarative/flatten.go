@@ -46,6 +46,8 @@ type flattener struct {
 	parents map[review.Origin]bulk.Parent
 	// contradictions is bulk.Declaration.Contradictions.
 	contradictions map[review.Origin]schema.LostValue
+	// ignoresSkipConsumers is set if the document, or a team in it, has a skip_consumers that DB-less mode ignores.
+	ignoresSkipConsumers bool
 	// count is the number of entities, and kinds lists their kinds. Done sets both.
 	count int
 	kinds []string

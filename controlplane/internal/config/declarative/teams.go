@@ -85,6 +85,7 @@ func (f *flattener) readTeams() {
 		for _, line := range errorLines("", own.errs) {
 			warn(line)
 		}
+		f.ignoresSkipConsumers = f.ignoresSkipConsumers || own.ignoresSkipConsumers
 		f.teams = append(f.teams, teamPart{top: team.merged, info: own.info})
 	}
 }

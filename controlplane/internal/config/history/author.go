@@ -32,6 +32,9 @@ const (
 	LostDeletionsSummary = "repeat of lost deletions"
 )
 
+// ReplaceSummary marks a revision that has replaced a whole workspace with a document. It must not change either.
+const ReplaceSummary = "replace the configuration"
+
 // IsGatewaySummary reports whether a summary marks a revision as written ByGateway.
 func IsGatewaySummary(summary string) bool {
 	return summary == NodeWritesSummary || summary == LostDeletionsSummary || isUpkeep(summary)
@@ -59,6 +62,25 @@ func (h *History) isOperatorChange(set *store.ChangeSet, changes []store.Change)
 		return h.isRestorable(c.Kind, nil) && (!set.Reversible || !isSameEntity(c.Before, c.Body))
 	})
 	return authorOf(set) == ByOperator && (restorable || set.Omitted)
+}
+
+// EndsInReplacement reports whether the last operator's change has replaced the workspace with the given ID. Replacements
+// of other workspaces do not count as changes. It reports false if the history no longer has any change.
+func (h *History) EndsInReplacement(tx store.Tx, workspace string) (replaced bool, err error) {
+	err = EachRetained(tx, func(set *store.ChangeSet) bool {
+		if !h.isOperatorChange(set, set.Changes) {
+			return true
+		}
+		_, changesWorkspace := h.filterChanges(set, &workspace)
+		switch {
+		case set.Summary != ReplaceSummary:
+			replaced = false
+		case changesWorkspace, set.Omitted:
+			replaced = true
+		}
+		return true
+	})
+	return replaced, err
 }
 
 // isSameEntity reports whether two bodies differ at most in their timestamps, as after a repeated PUT. Nil means absent.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -37,7 +38,13 @@ type Declaration struct {
 	ForcedIDs []string
 	// Warn receives the warnings about a valid document, before Entities.Done. It may be nil.
 	Warn func(review.Warning)
+	// Accept ends the transaction of Declare. It may be nil.
+	Accept Acceptor
 }
+
+// Acceptor sees what a declaration has changed before that is committed, and may write too. Its error cancels the transaction.
+// The result has no Position yet.
+type Acceptor func(tx store.WriteTx, result DeclareResult) error
 
 func (d *Declaration) op() schema.Op {
 	switch {
@@ -57,14 +64,15 @@ func (d *Declaration) Info() store.Info {
 	if tags := d.Selection.Tags; len(tags) > 0 {
 		return store.Info{Summary: schema.Shorten("replace the entities tagged " + strings.Join(tags, ", "))}
 	}
-	return store.Info{Summary: replaceSummary, Confirms: d.confirms()}
+	if d.Selection.isPartial() {
+		return store.Info{Summary: "replace a part of the configuration"}
+	}
+	return store.Info{Summary: history.ReplaceSummary, Confirms: d.confirms()}
 }
 
 // confirms returns the standing that replacing a workspace gives the store.
 func (d *Declaration) confirms() store.Standing {
 	switch {
-	case d.Selection.isPartial():
-		return 0
 	case d.Sole:
 		return store.Confirmed
 	case d.Workspace == model.DefaultWorkspaceName:

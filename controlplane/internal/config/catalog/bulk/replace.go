@@ -15,8 +15,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-const replaceSummary = "replace the configuration"
-
 // Replace validates a declaration and writes it to tx. It calls changed for each entity that
 // changes. reviewer is nil except in a preview.
 func (w *Workspace) Replace(
