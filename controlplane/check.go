@@ -107,7 +107,11 @@ func (c *ControlPlane) checkDatabase(ctx context.Context) error {
 	if err := c.awaitDatabase(ctx, 0); err != nil {
 		return err
 	}
-	if err := state.CheckCreate(ctx, c.s, c.log); err != nil {
+	err := state.CheckCreate(ctx, c.s, c.log)
+	if err == nil {
+		err = state.CheckMembers(ctx, c.s)
+	}
+	if err != nil {
 		return fmt.Errorf("%s: %w", state.DatabaseSetting(c.s), err)
 	}
 	return nil

@@ -33,6 +33,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/process/settings"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/testkit"
+	"github.com/sluice-gateway/sluice/shared/testkit/postgrestest"
 )
 
 // testPlane is a control plane of which only the hub and the node list run.
@@ -372,5 +373,27 @@ func TestRestartRemembersHashes(t *testing.T) {
 	}
 	if got := stored(start("second-secret")); got[0] == first[0] || got[1] == first[1] {
 		t.Errorf("a changed secret kept its hash: %v", got)
+	}
+}
+
+func TestCheckRefusesBesideAnOlderControlPlane(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	db := postgrestest.New(t)
+	s, err := settings.Load(settings.Options{Plane: settings.ControlPlane, Files: []string{}, Args: []string{
+		"--prefix=" + t.TempDir(), "--store_url=" + db.URL(), "--cluster_listen=off", "--admin_listen=off", "--admin_gui_listen=off", "--status_listen=off",
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	openTestPlane(t, t.TempDir(), "--store_url="+db.URL()).stop()
+
+	for format, want := range map[uint32]bool{vocabulary.LastReleaseFormat - 1: true, vocabulary.LastReleaseFormat: false} {
+		db.SQL(t, fmt.Sprintf(`DELETE FROM sluice.cluster_members;
+			INSERT INTO sluice.cluster_members VALUES ('old', '{"id":"old","node_id":"old","format":%d}', now() + interval '1 hour')`, format))
+		err := Check(t.Context(), Options{Settings: s})
+		if refused := strings.Contains(fmt.Sprint(err), "is older than Sluice"); refused != want || (!want && err != nil) {
+			t.Errorf("beside a control plane of format %d, Check() = %v, want a refusal: %t", format, err, want)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package state
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
@@ -27,6 +28,25 @@ func guardFormat(s *settings.Settings, st store.Store) store.Store {
 		guard.Members = func(ctx context.Context) ([]skew.ControlPlane, error) { return readMembers(ctx, pool) }
 	}
 	return guard
+}
+
+// CheckMembers is skew.CheckMembers for the store at store_url, which it does not open.
+func CheckMembers(ctx context.Context, s *settings.Settings) error {
+	connector, err := Connector(s)
+	if err != nil {
+		return err
+	}
+	pool, err := connector.Open(ctx, "")
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+
+	members, err := readMembers(ctx, pool)
+	if err != nil {
+		return fmt.Errorf("list the control planes: %w", err)
+	}
+	return skew.CheckMembers(members)
 }
 
 // readMembers asks the database, because offline commands and a starting control plane have not joined.

@@ -121,8 +121,7 @@ func (t *formatTx) SetMeta(key string, value []byte) error {
 	return t.WriteTx.SetMeta(key, value)
 }
 
-// excludeOlderReleases raises the store's format to the last release's. It fails while an older control plane is up, which could then
-// neither read nor write. One that is down does not count, because it would keep its successor from starting.
+// excludeOlderReleases raises the store's format to the last release's, unless CheckMembers fails.
 func (t *formatTx) excludeOlderReleases() error {
 	if t.Format().Format >= vocabulary.LastReleaseFormat {
 		return nil
@@ -131,13 +130,22 @@ func (t *formatTx) excludeOlderReleases() error {
 	if err != nil {
 		return err
 	}
+	if err := CheckMembers(members); err != nil {
+		return err
+	}
+	return t.SetFormat(vocabulary.Need{Format: vocabulary.LastReleaseFormat})
+}
+
+// CheckMembers fails while a control plane that is older than the last release is up, because it can neither read nor write a store
+// that this version has used. One that is down does not count, because it would keep its successor from starting.
+func CheckMembers(members []ControlPlane) error {
 	for _, m := range members {
 		if m.Up && m.Format < vocabulary.LastReleaseFormat {
 			return fmt.Errorf("control plane %s (%s, version %s) uses the store, and is older than Sluice %s: stop it, or first upgrade it to that release",
 				m.NodeID, m.Hostname, m.Version, vocabulary.LastRelease)
 		}
 	}
-	return t.SetFormat(vocabulary.Need{Format: vocabulary.LastReleaseFormat})
+	return nil
 }
 
 // admit raises the store's format to the one that f needs, or returns an *Error if a member cannot read that format.
