@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/clustering"

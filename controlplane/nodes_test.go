@@ -15,8 +15,7 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
@@ -133,7 +132,7 @@ func TestUnsupportedWritesAreRefused(t *testing.T) {
 	t.Parallel()
 	p := openTestPlane(t, t.TempDir())
 	p.call("POST /plugins "+newerPlugin, false, 201)
-	p.connect(uuid.NewString(), nodeBuild(newerTerm), store.Position{})
+	p.connect(uuid.New().String(), nodeBuild(newerTerm), store.Position{})
 	p.call("PATCH /plugins/"+newerID+` {"tags":["a"]}`, false, 200)
 	p.call("POST /history/1/restore {}", false, 200)
 	p.call("DELETE /plugins/"+newerID+" {}", false, 204)
@@ -177,7 +176,7 @@ func TestOutdatedNodeGetsNoConfiguration(t *testing.T) {
 			t.Parallel()
 			p := openTestPlane(t, t.TempDir())
 			p.call(`POST /consumers {"username":"revoked"}`, false, 201)
-			id := uuid.NewString()
+			id := uuid.New().String()
 			s, _ := p.connect(id, nodeBuild(), store.Position{})
 			cached, _ := p.applySnapshot(s)
 
@@ -336,7 +335,7 @@ func TestRefusedStartKeepsTheFormatOfTheStore(t *testing.T) {
 func TestNodesWaitForFirstConfiguration(t *testing.T) {
 	t.Parallel()
 	p := openTestPlane(t, t.TempDir(), "--database=off")
-	s, g := p.connect(uuid.NewString(), nodeBuild(), store.Position{})
+	s, g := p.connect(uuid.New().String(), nodeBuild(), store.Position{})
 	if g.Plan != snapshot.Held {
 		t.Errorf("plan = %v, want held", g.Plan)
 	}

@@ -8,8 +8,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/election"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
@@ -37,7 +36,7 @@ func (c *ControlPlane) openElection(context.Context) error {
 	}
 	c.elector = election.New(election.Options{
 		Lock:        lock,
-		Identity:    c.hostname + "_" + uuid.NewString(),
+		Identity:    c.hostname + "_" + uuid.New().String(),
 		Address:     address,
 		Logger:      c.log.Named("election"),
 		Eligible:    c.checkCandidate,

@@ -10,8 +10,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/controlclient"
@@ -79,7 +78,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 		Credentials:  auth.credentials(),
 		JoinedName:   auth.joinedName,
 		NodeID:       d.id,
-		BootID:       uuid.NewString(),
+		BootID:       uuid.New().String(),
 		Hostname:     d.hostname,
 		Kinds:        allKinds(registry),
 		Declarations: registry.Set,

@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/base/atomicfile"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 )
 
 const defaultWorkspaceFile = ".default_workspace_id"
@@ -19,11 +19,11 @@ const defaultWorkspaceFile = ".default_workspace_id"
 func rememberDefaultWorkspace(prefix string, current *atomic.Pointer[string], log hclog.Logger) func(id string) {
 	path := filepath.Join(prefix, defaultWorkspaceFile)
 	saved, _ := os.ReadFile(path) // without it, the node waits for the control plane
-	if id := string(saved); uuid.Validate(id) == nil {
+	if id := string(saved); uuids.IsValid(id) {
 		current.Store(&id)
 	}
 	return func(id string) {
-		if uuid.Validate(id) != nil {
+		if !uuids.IsValid(id) {
 			return
 		}
 		old := current.Swap(&id)

@@ -10,7 +10,6 @@ replace github.com/sluice-gateway/sluice/shared => ../../shared
 
 require (
 	github.com/coder/websocket v1.8.17
-	github.com/google/uuid v1.6.0
 	github.com/sluice-gateway/sluice/proto v0.0.0-00010101000000-000000000000
 	github.com/sluice-gateway/sluice/scripts/e2e v0.0.0
 	github.com/sluice-gateway/sluice/shared v0.0.0

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
@@ -54,7 +54,7 @@ func (s *stack) recordChanges(ctx context.Context, n int) (*replayServer, error)
 	defer conn.Close()
 	defer context.AfterFunc(ctx, conn.Close)()
 
-	hello := fleet.Hello(uuid.NewString(), uuid.NewString(), "recorder")
+	hello := fleet.Hello(uuid.New().String(), uuid.New().String(), "recorder")
 	// The features of a real data plane, except those that make the control plane query the node.
 	hello.Features = []string{"zstd", "zstd-1", "parts", "short"}
 	err = conn.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Hello{Hello: hello}})

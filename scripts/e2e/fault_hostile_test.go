@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/klauspost/compress/zstd"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -46,7 +46,7 @@ func dialAsNode(c *cluster) *fleet.Conn {
 }
 
 func helloRequest(id string) *configv1.SyncRequest {
-	hello := fleet.Hello(id, uuid.NewString(), "hostile")
+	hello := fleet.Hello(id, uuid.New().String(), "hostile")
 	hello.Features = []string{"zstd"}
 	return &configv1.SyncRequest{Message: &configv1.SyncRequest_Hello{Hello: hello}}
 }
@@ -90,17 +90,17 @@ func TestHostileNode(t *testing.T) {
 
 	for name, sendMessages := range map[string]func(conn *fleet.Conn) error{
 		"huge hello": func(conn *fleet.Conn) error {
-			m := helloRequest(uuid.NewString())
+			m := helloRequest(uuid.New().String())
 			m.GetHello().Hostname = strings.Repeat("h", 8<<20)
 			return conn.Send(m)
 		},
 		"long text": func(conn *fleet.Conn) error {
-			m := helloRequest(uuid.NewString())
+			m := helloRequest(uuid.New().String())
 			m.GetHello().Hostname = strings.Repeat("h", 10_000)
 			return conn.Send(m)
 		},
 		"labels": func(conn *fleet.Conn) error {
-			m := helloRequest(uuid.NewString())
+			m := helloRequest(uuid.New().String())
 			m.GetHello().Labels = map[string]string{}
 			for i := range 10_000 {
 				m.GetHello().Labels[fmt.Sprint(i)] = "x"
@@ -110,12 +110,12 @@ func TestHostileNode(t *testing.T) {
 		"path as an id": func(conn *fleet.Conn) error { return conn.Send(helloRequest("../../../../etc/passwd")) },
 		"no hello":      func(conn *fleet.Conn) error { return conn.Send(&configv1.SyncRequest{}) },
 		"short root": func(conn *fleet.Conn) error {
-			m := helloRequest(uuid.NewString())
+			m := helloRequest(uuid.New().String())
 			m.GetHello().Position = &configv1.Position{Root: []byte{1}}
 			return conn.Send(m)
 		},
 		"flood of beats": func(conn *fleet.Conn) error {
-			if err := conn.Send(helloRequest(uuid.NewString())); err != nil {
+			if err := conn.Send(helloRequest(uuid.New().String())); err != nil {
 				return err
 			}
 			report := []byte(`{"balancer":{"troubles":[` + strings.Repeat(`{},`, 10_000) + `{}]}}`)
@@ -149,7 +149,7 @@ func TestHostileNode(t *testing.T) {
 	}
 
 	// Forged acks of nonexistent revisions neither unblock waiting writes nor update the node's row.
-	id := uuid.NewString()
+	id := uuid.New().String()
 	conn := dialAsNode(c)
 	if err := conn.Send(helloRequest(id)); err != nil {
 		t.Fatal(err)

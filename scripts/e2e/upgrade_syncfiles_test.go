@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
-
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
 	"github.com/sluice-gateway/sluice/shared/testkit/tlstest"
@@ -29,7 +29,7 @@ func (g *syncGenerator) oneIn(n int) bool { return g.IntN(n) == 0 }
 func (g *syncGenerator) oneOf(values ...string) string { return values[g.IntN(len(values))] }
 
 func (g *syncGenerator) id() string {
-	return uuid.NewSHA1(uuid.Nil, fmt.Append(nil, g.Uint64())).String()
+	return uuids.V5(uuid.Nil(), fmt.Append(nil, g.Uint64())).String()
 }
 
 // name returns one of the names that entities gives to a kind.

@@ -7,8 +7,7 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // ExpiresAt is the key that holds the expiry time of a stored entity with a TTL, in Unix seconds.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/schema/internal/syntax"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 )
 
 // validateAndNormalize validates one value and returns its stored form. errs is nil, a message, a list of messages
@@ -296,27 +296,8 @@ func processForeignKey(v any) (any, any) {
 		return nil, Object{"id": msgRequired}
 	case !ok:
 		return nil, Object{"id": typeMessage(String)}
-	case !isUUID(s):
+	case !uuids.IsValid(s):
 		return nil, Object{"id": msgUUID}
 	}
 	return Object{"id": strings.ToLower(s)}, nil
-}
-
-func isUUID(s string) bool {
-	if len(s) != 36 {
-		return false
-	}
-	for i := range len(s) {
-		switch i {
-		case 8, 13, 18, 23:
-			if s[i] != '-' {
-				return false
-			}
-		default:
-			if !syntax.IsHex(s[i]) {
-				return false
-			}
-		}
-	}
-	return true
 }

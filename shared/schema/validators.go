@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema/internal/regex"
 	"github.com/sluice-gateway/sluice/shared/schema/luapattern"
 )
@@ -101,7 +102,7 @@ func (f *field) validateString(v any, c *processState) any {
 	if errs := f.checkAllowedValues(v); errs != nil {
 		return errs
 	}
-	if f.UUID && !isUUID(s) {
+	if f.UUID && !uuids.IsValid(s) {
 		return f.messageOr(msgUUID)
 	}
 	if f.IsRegex {

@@ -7,8 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // Errors of Admit.
@@ -53,7 +52,7 @@ func (d *Directory) Admit(ctx context.Context, l *Login) (u *User, err error) {
 	err = d.Update(ctx, DefaultWorkspace, "log in", func(r *Realm) error {
 		u, err = r.adminOf(l)
 		if errors.Is(err, ErrNotFound) && l.Template != nil {
-			u = &User{Record: Record{ID: uuid.NewString(), Name: l.Template.Name}, Enabled: true, Account: l.Template.Account}
+			u = &User{Record: Record{ID: uuid.New().String(), Name: l.Template.Name}, Enabled: true, Account: l.Template.Account}
 			err = r.checkGroupsHaveRole(l.Groups)
 		}
 		if err != nil {

@@ -3,7 +3,7 @@ package access
 import (
 	"cmp"
 
-	"github.com/google/uuid"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 )
 
 // Role names the built-in role of an admin token.
@@ -88,7 +88,7 @@ func builtinRoles(w *workspace) []*RBACRole {
 	roles := make([]*RBACRole, len(builtins))
 	for i, b := range builtins {
 		roles[i] = &RBACRole{Builtin: true, sluiceOnly: b.sluiceOnly, Rules: b.rules(bound), Record: Record{
-			ID:          uuid.NewSHA1(uuid.NameSpaceOID, []byte(w.ID+"/"+b.name)).String(),
+			ID:          uuids.V5(uuids.NamespaceOID, []byte(w.ID+"/"+b.name)).String(),
 			WorkspaceID: w.ID,
 			Name:        b.nameInWorkspace(bound),
 			Comment:     b.comment,

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -43,7 +42,7 @@ func (d *Directory) CreateToken(ctx context.Context, r TokenRequest) (record *To
 func (d *Directory) newToken(r *TokenRequest) (*Token, string) {
 	token, prefix := generateToken()
 	record := &Token{
-		ID:        uuid.NewString(),
+		ID:        uuid.New().String(),
 		Name:      r.Name,
 		Role:      r.Role,
 		Workspace: r.Workspace,
@@ -154,7 +153,7 @@ func (d *Directory) Bootstrap(ctx context.Context, password string, save func(na
 			if err != nil {
 				return fmt.Errorf("password: %w", err)
 			}
-			u := &User{Record: Record{ID: uuid.NewString(), Name: bootstrapUser}, Enabled: true, Roles: []string{builtinRoles(r.workspace)[0].ID}}
+			u := &User{Record: Record{ID: uuid.New().String(), Name: bootstrapUser}, Enabled: true, Roles: []string{builtinRoles(r.workspace)[0].ID}}
 			if err := r.SaveUser(u, secret); err != nil {
 				return fmt.Errorf("password: %w", err)
 			}

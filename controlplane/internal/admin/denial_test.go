@@ -3,8 +3,7 @@ package admin_test
 import (
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 )
@@ -70,7 +69,7 @@ const denyPayRule = `"workspace":"pay","endpoint":"*","actions":"*","negative":t
 // A request that reads or changes a workspace or its entities needs access to that workspace.
 func TestNoEndpointReachesADeniedWorkspace(t *testing.T) {
 	g := newTenants(t, nil)
-	id := uuid.NewString()
+	id := uuid.New().String()
 	g.seed("/pay", id, "s3cr3t")
 	workspace := g.wantStatus(200, g.root, `PATCH /workspaces/pay {"comment":"seeded"}`).id()
 	g.createToken(access.TokenRequest{Name: "seeded", Role: access.Editor, Workspace: "pay"})

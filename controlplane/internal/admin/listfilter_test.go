@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/shared/plugins/keyauth"
@@ -41,9 +40,9 @@ func idsOf(list []schema.Object) (ids []string) {
 // newListFixture has several rows in most lists. The entities whose ID it returns have children of every kind.
 func newListFixture(t *testing.T) (g *tenants, id string) {
 	g = newTenants(t, nil)
-	id = uuid.NewString()
+	id = uuid.New().String()
 	g.seed("", id, "s3cr3t")
-	g.seed("/pay", uuid.NewString(), "other")
+	g.seed("/pay", uuid.New().String(), "other")
 	for i := range 3 {
 		for _, request := range []string{
 			`services {"name":"s#","host":"h#","port":8#,"enabled":false`, `services/ID/routes {"name":"r#","paths":["/#"],"regex_priority":#`,

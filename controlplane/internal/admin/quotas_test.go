@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
@@ -38,13 +38,13 @@ func (f *quotaFleet) Command(_ context.Context, node, _, _ string, _ any) (json.
 }
 
 func TestQuotasOfSeveralConsumers(t *testing.T) {
-	fleet := &quotaFleet{plugin: uuid.NewString()}
+	fleet := &quotaFleet{plugin: uuid.New().String()}
 	g := newTenants(t, func(o *admin.Options) {
 		o.Usage = usageapi.Options{Ledger: bolt.NewLedger(filepath.Join(t.TempDir(), "usage.db")), Fleet: fleet, Logger: hclog.NewNullLogger()}
 	})
 	g.wantStatus(201, g.root, `POST /consumer_groups {"name":"gold-plan"}`)
 	g.wantStatus(201, g.root, `POST /consumer_groups/gold-plan/plugins {"id":"`+fleet.plugin+`","name":"rate-limiting","config":{"month":10}}`)
-	alice, bob, deleted := uuid.NewString(), uuid.NewString(), uuid.NewString()
+	alice, bob, deleted := uuid.New().String(), uuid.New().String(), uuid.New().String()
 	g.wantStatus(200, g.root, "PUT /consumers/"+alice+` {"username":"alice"}`)
 	g.wantStatus(200, g.root, "PUT /consumers/"+bob+` {"username":"bob"}`)
 	all := "GET /usage/quotas?consumers=" + alice + "," + deleted + "," + bob

@@ -10,8 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/condition"
@@ -129,7 +128,7 @@ func TestLawDenialSurvivesARename(t *testing.T) {
 
 // checkRenames renames the entity of a case on every write path.
 func checkRenames(g *tenants, d *namedDenial, workspace, old, fresh string) {
-	id, pluginID := uuid.NewString(), uuid.NewString()
+	id, pluginID := uuid.New().String(), uuid.New().String()
 	kind, field, _ := strings.Cut(d.target, ".")
 	path := workspace + "/" + kind + "/" + id
 
@@ -304,7 +303,7 @@ func TestRenameThatADenialCannotFollow(t *testing.T) {
 
 func TestDenialFollowsASwapOfNames(t *testing.T) {
 	g := newTenants(t, nil)
-	ids := []any{uuid.NewString(), uuid.NewString(), uuid.NewString()}
+	ids := []any{uuid.New().String(), uuid.New().String(), uuid.New().String()}
 	load := func(first, second, denied string) string {
 		return fmt.Sprintf(`POST /config {"_format_version":"3.0","consumer_groups":[{"id":%q,"name":%[4]q},{"id":%[2]q,"name":%[5]q}],
 			"plugins":[{"id":%[3]q,"name":"acl","config":{"include_consumer_groups":true,"deny":[%[6]q]}}]}`, append(ids, first, second, denied)...)

@@ -6,8 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
@@ -105,7 +104,7 @@ func (g *tenants) seed(prefix, id, secret string) {
 
 func TestNoEndpointExposesOtherWorkspaces(t *testing.T) {
 	g := newTenants(t, nil)
-	ids := []string{uuid.NewString(), uuid.NewString()}
+	ids := []string{uuid.New().String(), uuid.New().String()}
 	g.seed("/pay", ids[0], "s3cr3t")
 	g.seed("/default", ids[1], "s3cr3t")
 
@@ -139,7 +138,7 @@ func TestNoEndpointExposesOtherWorkspaces(t *testing.T) {
 
 func TestReadersSeeNoSecrets(t *testing.T) {
 	g := newTenants(t, nil)
-	id := uuid.NewString()
+	id := uuid.New().String()
 	g.seed("/pay", id, "s3cr3t")
 	g.wantStatus(200, g.root, `PATCH /pay/key-auths/`+id+` {"key":"s3cr3t2"}`)
 	user := g.createUser("user", `"workspace":"*","endpoint":"/status","actions":"read"`)
@@ -179,7 +178,7 @@ func TestReadersSeeNoSecrets(t *testing.T) {
 // No write stores what a masked reader has read.
 func TestMaskedValuesAreNeverStored(t *testing.T) {
 	g := newTenants(t, nil)
-	id := uuid.NewString()
+	id := uuid.New().String()
 	g.seed("", id, "s3cr3t")
 	g.wantStatus(201, g.root, `POST /consumers/c/basic-auth {"username":"b","password":"s3cr3t"}`,
 		`POST /routes {"headers":{"x-key":["s3cr3t"]}}`, `POST /routes {"expression":"http.headers.x_key == \"s3cr3t\""}`)
@@ -242,7 +241,7 @@ func TestMaskedValuesAreNeverStored(t *testing.T) {
 }
 
 func TestExplainStaysInTheWorkspace(t *testing.T) {
-	id := uuid.NewString()
+	id := uuid.New().String()
 	g := newTenants(t, func(o *admin.Options) {
 		o.Fleet = &fakeFleet{replies: func(string, string) []pdk.NodeReply {
 			return []pdk.NodeReply{{Result: json.RawMessage(strings.ReplaceAll(`{"matched":true,"route":{"id":"ID"},"service":{"id":"ID"},
@@ -260,7 +259,7 @@ func TestExplainStaysInTheWorkspace(t *testing.T) {
 
 func TestNoSecretsInHistoryOrAudit(t *testing.T) {
 	g := newTenants(t, nil)
-	g.seed("", uuid.NewString(), "s3cr3t")
+	g.seed("", uuid.New().String(), "s3cr3t")
 	for name, config := range map[string]string{
 		"request-transformer":  `{"add":{"headers":["X-Shown:s3cr3t"],"querystring":["k:s3cr3t"]},"replace":{"uri":"/a?k=s3cr3t"}}`,
 		"response-transformer": `{"append":{"json":["k:s3cr3t"]}}`,

@@ -4,8 +4,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 func TestNoEndpointNamesDeniedConsumers(t *testing.T) {

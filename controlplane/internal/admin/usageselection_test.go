@@ -7,8 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/usageapi"
@@ -27,7 +26,7 @@ func (*sharesFleet) Nodes() []*nodelist.NodeInfo { return []*nodelist.NodeInfo{{
 func (f *sharesFleet) Command(_ context.Context, _, _, _ string, arguments any) (json.RawMessage, error) {
 	query, _ := arguments.(schema.Object)
 	credentials, _ := query["credentials"].([]string)
-	return fmt.Appendf(nil, `[{"plugin":"%s","quotas":[%s]}]`, uuid.Nil, f.quotas(schema.GetString(query, "consumer"), credentials)), nil
+	return fmt.Appendf(nil, `[{"plugin":"%s","quotas":[%s]}]`, uuid.Nil(), f.quotas(schema.GetString(query, "consumer"), credentials)), nil
 }
 
 func TestUsageSearchAndOrder(t *testing.T) {

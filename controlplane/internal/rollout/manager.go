@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
@@ -95,7 +95,7 @@ func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Positi
 	}
 
 	r := &Rollout{
-		ID:         uuid.NewString(),
+		ID:         uuid.New().String(),
 		Workspace:  q.Workspace,
 		CreatedBy:  actorFromContext(ctx),
 		CreatedAt:  now(),

@@ -2,17 +2,17 @@ package state
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/process/settings"
 )
 
@@ -70,8 +70,7 @@ func openScratch(ctx context.Context, s *settings.Settings, log hclog.Logger) (s
 		return nil, err
 	}
 
-	const customVersion = 8
-	o.Lineage = uuid.NewHash(sha256.New(), uuid.Nil, append(key, s.String("kubernetes_lease")...), customVersion).String()
+	o.Lineage = uuids.V8(uuid.Nil(), append(key, s.String("kubernetes_lease")...)).String()
 	o.Logger = log
 
 	opened, err := bolt.Backend(o).Open(ctx)

@@ -8,8 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy"

@@ -5,9 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/uuid"
-
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -53,7 +52,7 @@ func (d *declaredConfig) list(kind string, list any, field, parent string) {
 			if err != nil {
 				d.g.t.Fatal(err)
 			}
-			o["id"] = uuid.NewSHA1(uuid.NameSpaceOID, append([]byte(kind+string(rune('a'+i))), text...)).String()
+			o["id"] = uuids.V5(uuids.NamespaceOID, append([]byte(kind+string(rune('a'+i))), text...)).String()
 		}
 		d.put(kind, o)
 	}

@@ -14,8 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
@@ -172,7 +172,7 @@ func (r *countsRun) lease(ctx context.Context, period calendar.Period, first int
 			key := "1:" + customerID(i) + ":" + calendar.Periods[period].Name
 			list.Requests = append(list.Requests, &configv1.LeaseRequest{
 				Counter:     "bench:" + key,
-				Group:       quotaRouteID + ":" + uuid.Nil.String() + ":" + key,
+				Group:       quotaRouteID + ":" + uuid.Nil().String() + ":" + key,
 				WindowStart: windows.Start[period],
 				WindowEnd:   windows.Start[period] + calendar.Expiry(period),
 				Limit:       quotaLimit,
@@ -203,7 +203,7 @@ func openStream(ctx context.Context, conn *grpc.ClientConn, head position) (conf
 		return nil, err
 	}
 
-	hello := fleet.Hello(uuid.NewString(), uuid.NewString(), "reader")
+	hello := fleet.Hello(uuid.New().String(), uuid.New().String(), "reader")
 	hello.Position = &configv1.Position{Lineage: head.Lineage, Generation: head.Generation, Revision: head.Revision, Root: root}
 	hello.Source = "stream"
 	return stream, stream.Send(&configv1.SyncRequest{Message: &configv1.SyncRequest_Hello{Hello: hello}})

@@ -13,8 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
 	"github.com/sluice-gateway/sluice/shared/dial/retry"
@@ -89,7 +88,7 @@ func (f *Fleet) Close() {
 // Resize starts or stops nodes until there are n. It does not wait for them to connect.
 func (f *Fleet) Resize(n int) {
 	for len(f.nodes) < n {
-		node := &Node{fleet: f, id: uuid.NewString(), boot: uuid.NewString(), position: f.o.Position}
+		node := &Node{fleet: f, id: uuid.New().String(), boot: uuid.New().String(), position: f.o.Position}
 		ctx, stop := context.WithCancel(f.ctx)
 		node.stop = stop
 		node.done.Go(func() { node.run(ctx) })

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/google/uuid"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 )
 
 // nodeScheme is the scheme of the URI SAN that identifies a node: sluice://node/ID/EPOCH.
@@ -25,7 +25,7 @@ func NodeOf(c *x509.Certificate) (id string, epoch uint64, ok bool) {
 	}
 	id, number, _ := strings.Cut(strings.TrimPrefix(c.URIs[0].Path, "/"), "/")
 	epoch, err := strconv.ParseUint(number, 10, 64)
-	if _, bad := uuid.Parse(id); bad != nil || err != nil || len(id) != 36 {
+	if err != nil || !uuids.IsValid(id) {
 		return "", 0, false
 	}
 	return id, epoch, true

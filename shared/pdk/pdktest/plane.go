@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -163,7 +162,7 @@ func (p *ControlPlane) applyWrite(entities []Entity, w pdk.EntityWrite) ([]Entit
 	case w.Op == pdk.WriteInsert && index >= 0:
 		return nil, pdk.ErrWriteConflict
 	case w.Op == pdk.WriteInsert && w.ID == "":
-		in["id"] = uuid.NewString()
+		in["id"] = uuid.New().String()
 	default:
 		in["id"] = w.ID
 	}

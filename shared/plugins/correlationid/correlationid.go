@@ -9,8 +9,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -51,7 +50,7 @@ type config struct {
 
 // processID and counter are shared by all configs in this process.
 var (
-	processID = uuid.NewString()
+	processID = uuid.New().String()
 	counter   atomic.Uint64
 )
 

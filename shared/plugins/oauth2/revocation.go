@@ -3,8 +3,7 @@ package oauth2
 import (
 	"time"
 
-	"github.com/google/uuid"
-
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -13,7 +12,7 @@ const maxRefreshes = 10_000
 
 // refreshedID returns the ID of the token that replaces the given one in a refresh. Deriving it lets every
 // node tell a refresh from a deletion.
-func refreshedID(id string) string { return uuid.NewSHA1(uuid.NameSpaceOID, []byte(id)).String() }
+func refreshedID(id string) string { return uuids.V5(uuids.NamespaceOID, []byte(id)).String() }
 
 // Revokes implements pdk.RevocableCredential. Deleting the access token revokes, but its expiry or refresh
 // does not.

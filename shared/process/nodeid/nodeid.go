@@ -9,11 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/base/atomicfile"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 )
 
 // File is the name of the file in the prefix.
@@ -27,7 +28,7 @@ const File = "kong.id"
 // error, but a new ID then changes at the next restart. log may be nil.
 func Load(prefix, configured, known string, log hclog.Logger) (string, error) {
 	if configured != "" {
-		if !isUUID(configured) {
+		if !uuids.IsValid(configured) {
 			return "", fmt.Errorf("node_id: %q is not a UUID", configured)
 		}
 		return configured, nil
@@ -38,7 +39,7 @@ func Load(prefix, configured, known string, log hclog.Logger) (string, error) {
 	}
 	path := filepath.Join(prefix, File)
 	b, err := os.ReadFile(path)
-	if id := strings.TrimSpace(string(b)); err == nil && isUUID(id) {
+	if id := strings.TrimSpace(string(b)); err == nil && uuids.IsValid(id) {
 		return id, nil
 	}
 
@@ -47,7 +48,7 @@ func Load(prefix, configured, known string, log hclog.Logger) (string, error) {
 		return known, nil
 	}
 
-	id := uuid.NewString()
+	id := uuid.New().String()
 	damaged := err == nil
 	if damaged || errors.Is(err, fs.ErrNotExist) { // after other errors the file may be intact, so do not overwrite it
 		err = saveID(path, id)
@@ -63,9 +64,4 @@ func Load(prefix, configured, known string, log hclog.Logger) (string, error) {
 
 func saveID(path, id string) error {
 	return atomicfile.Write(path, []byte(id+"\n"), 0o640)
-}
-
-func isUUID(id string) bool {
-	_, err := uuid.Parse(id)
-	return err == nil && len(id) == 36
 }

@@ -3,8 +3,7 @@ package ops
 import (
 	"encoding/pem"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"

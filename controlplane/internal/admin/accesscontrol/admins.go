@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/login"
@@ -134,7 +133,7 @@ func updateAdmin(c *rbacCall) (rest.Response, error) {
 
 func saveAdmin(c *rbacCall, u *access.User) error {
 	if u.ID == "" {
-		assignField(c, "id", &u.ID, uuid.NewString())
+		assignField(c, "id", &u.ID, uuid.New().String())
 	}
 	assignField(c, "username", &u.Name, u.Name)
 	assignField(c, "enabled", &u.Enabled, enabledByDefault)

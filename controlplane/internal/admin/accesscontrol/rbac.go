@@ -7,8 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
@@ -233,7 +232,7 @@ func assignField[T any](c *rbacCall, field string, dst *T, fallback T) {
 
 func (c *rbacCall) assignRecord(r *access.Record) {
 	if r.ID == "" {
-		assignField(c, "id", &r.ID, uuid.NewString())
+		assignField(c, "id", &r.ID, uuid.New().String())
 		r.ID = strings.ToLower(r.ID)
 	}
 	assignField(c, "name", &r.Name, "")

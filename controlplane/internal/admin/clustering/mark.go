@@ -5,12 +5,12 @@ import (
 	"net/netip"
 	"net/url"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/health"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -54,7 +54,7 @@ func (a *api) markHealth(healthy bool) rest.Handler {
 			in["address"] = address
 		}
 
-		key := catalog.Key{ID: uuid.NewSHA1(healthMarkUUIDNamespace, []byte(targetID+" "+address)).String()}
+		key := catalog.Key{ID: uuids.V5(healthMarkUUIDNamespace, []byte(targetID+" "+address)).String()}
 		written, err := c.Catalog().Upsert(c.Ctx, marks, key, catalog.Scope{}, in)
 		if err != nil {
 			return rest.Response{}, err

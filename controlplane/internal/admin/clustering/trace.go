@@ -2,8 +2,7 @@ package clustering
 
 import (
 	"net/http"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -34,7 +33,7 @@ func (a *api) startTrace(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 
-	trace["id"] = uuid.NewString()
+	trace["id"] = uuid.New().String()
 	trace["route"] = route["id"]
 	trace["workspace"] = c.WorkspaceID
 

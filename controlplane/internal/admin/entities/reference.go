@@ -2,8 +2,7 @@ package entities
 
 import (
 	"net/http"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
@@ -70,7 +69,7 @@ func (v reference) upsert(c *rest.Call) (rest.Response, error) {
 		return replaceEntity(c, resource{def: v.target}, catalog.Key{ID: id}, catalog.Scope{})
 	}
 
-	created := catalog.Key{ID: uuid.NewString()}
+	created := catalog.Key{ID: uuid.New().String()}
 	last := c.Wait
 	c.Wait = nil // wait only for the second write
 	out, err := replaceEntity(c, resource{def: v.target}, created, catalog.Scope{})

@@ -8,8 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
@@ -39,7 +38,7 @@ type Caller struct {
 func (s *Server) newCaller(w http.ResponseWriter, r *http.Request) (*Caller, *http.Request) {
 	who := &Caller{Request: &audit.Request{Method: r.Method, Path: r.URL.Path, ClientIP: hostOf(r.RemoteAddr), At: time.Now()}}
 	if s.o.Audit != nil {
-		who.Request.ID = uuid.NewString()
+		who.Request.ID = uuid.New().String()
 		w.Header().Set(headerRequestID, who.Request.ID)
 	}
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {

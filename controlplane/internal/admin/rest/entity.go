@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -82,24 +83,7 @@ func ParseKey(name string) catalog.Key {
 }
 
 // IsUUID reports whether s is a UUID of any version.
-func IsUUID(s string) bool {
-	if len(s) != 36 {
-		return false
-	}
-	for i := range len(s) {
-		c := s[i]
-		switch {
-		case i == 8 || i == 13 || i == 18 || i == 23:
-			if c != '-' {
-				return false
-			}
-		case c >= '0' && c <= '9', c >= 'a' && c <= 'f', c >= 'A' && c <= 'F':
-		default:
-			return false
-		}
-	}
-	return true
-}
+func IsUUID(s string) bool { return uuids.IsValid(s) }
 
 // Kinds returns the entity kinds that the API serves.
 func (c *Call) Kinds() *entity.Kinds { return c.server.o.Kinds }

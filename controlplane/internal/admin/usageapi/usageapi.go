@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"net/http"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"

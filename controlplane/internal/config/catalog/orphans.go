@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/secrets/mask"
 )
@@ -209,7 +210,7 @@ func (c *Catalog) logRepair(repaired []orphan, revision uint64) {
 
 // loggableID hides an ID that is not a UUID, because a custom plugin may use a secret as its primary key.
 func loggableID(id string) string {
-	if model.IsUUID(id) {
+	if uuids.IsValid(id) {
 		return id
 	}
 	return mask.Placeholder

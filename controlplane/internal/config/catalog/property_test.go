@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"uuid"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
@@ -124,7 +124,7 @@ func (a *generator) value(f *schema.Field) any {
 		if known := a.ids[f.Reference]; len(known) > 0 && !a.oneIn(10) {
 			return schema.Object{"id": pick(a, known)}
 		}
-		return schema.Object{"id": uuid.NewString()}
+		return schema.Object{"id": uuid.New().String()}
 	}
 	return schema.Object{"any": int64(a.IntN(3))}
 }
@@ -149,7 +149,7 @@ func (a *generator) text(f *schema.Field) string {
 	case f.UUID && len(a.ids["ca_certificates"]) > 0:
 		return pick(a, a.ids["ca_certificates"])
 	case f.UUID:
-		return uuid.NewString()
+		return uuid.New().String()
 	case f.Match == "^%u+$":
 		return pick(a, []string{"GET", "POST"})
 	case f.Name == "jwk":
@@ -200,7 +200,7 @@ func (a *generator) randomWrite() {
 	if known := a.ids[kind]; len(known) > 0 && !a.oneIn(4) {
 		key.ID = pick(a, known)
 	} else {
-		key.ID = uuid.NewString()
+		key.ID = uuid.New().String()
 	}
 
 	before, at := w.snapshot()

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"uuid"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
@@ -444,7 +444,7 @@ func TestGroupMemberships(t *testing.T) {
 	if v, ok := errors.AsType[*schema.Violation](err); !ok || v.Fields["consumer_group"] != "value must be null" {
 		t.Errorf("key-auth for a group: %v", err)
 	}
-	_, err = w.Insert(t.Context(), members, schema.Object{"consumer": ref(c), "consumer_group": schema.Object{"id": uuid.NewString()}})
+	_, err = w.Insert(t.Context(), members, schema.Object{"consumer": ref(c), "consumer_group": schema.Object{"id": uuid.New().String()}})
 	if errorCode(err) != reject.CodeForeignKeyViolation {
 		t.Errorf("a group that is not there: %v", err)
 	}
@@ -495,7 +495,7 @@ func TestApplyFindsTheWorkspace(t *testing.T) {
 	w := newFixture(t)
 	a := w.workspace("a")
 	consumer := a.insert("consumers", schema.Object{"username": "u"})
-	def, id := w.def("keyauth_credentials"), uuid.NewString()
+	def, id := w.def("keyauth_credentials"), uuid.New().String()
 	for _, change := range []catalog.Change{
 		{Op: catalog.InsertChange, Def: def, ID: id, In: schema.Object{"key": "k", "consumer": ref(consumer)}},
 		{Op: catalog.UpdateChange, Def: def, ID: id, In: schema.Object{"key": "l"}},

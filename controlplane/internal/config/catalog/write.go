@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -98,7 +99,7 @@ func (c *Catalog) resolveReferences(tx store.Tx, k *model.Kind, in schema.Object
 		}
 
 		ref, ok := out[r.Field].(schema.Object)
-		if id, _ := ref["id"].(string); !ok || model.IsUUID(id) {
+		if id, _ := ref["id"].(string); !ok || uuids.IsValid(id) {
 			continue
 		}
 

@@ -4,18 +4,15 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // KindRetiredIDs is the local kind that holds, by ID, a hash of the customer that a deleted consumer was.
 const KindRetiredIDs = "retired_consumer_ids"
-
-// derivedVersion is the UUID version of IDs that are derived from names. Only such an ID can be generated a second time.
-const derivedVersion = 5
 
 // Retirement collects deleted consumers. Their counters and cache entries outlive them, so their IDs must
 // not go to other customers.
@@ -30,7 +27,7 @@ type retiredID struct {
 func (r *Retirement) Add(body []byte) {
 	o := schema.Peek(body, "id", "username", "custom_id")
 	id, err := uuid.Parse(schema.GetString(o, "id"))
-	if err == nil && id.Version() == derivedVersion {
+	if err == nil && uuids.IsV5(id) { // only an ID that is derived from a name can be generated a second time
 		r.retired = append(r.retired, retiredID{id.String(), customerOf(o)})
 	}
 }

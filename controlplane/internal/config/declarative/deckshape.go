@@ -3,8 +3,7 @@ package declarative
 import (
 	"cmp"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -189,7 +188,7 @@ func (s *deckShaper) hoist(parent schema.Object, kind, field string, stays func(
 // referenceTo returns the name or ID by which a dump refers to an entity.
 func referenceTo(e schema.Object, nameField string) string {
 	name := schema.GetString(e, nameField)
-	if name == "" || uuid.Validate(name) == nil {
+	if _, err := uuid.Parse(name); name == "" || err == nil {
 		return schema.GetString(e, "id")
 	}
 	return name

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"uuid"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
@@ -260,21 +260,21 @@ func TestInvalidDocuments(t *testing.T) {
 		`{}`:                                 `declarative config is invalid: {_format_version="required field missing"}`,
 		`{"_format_version":"9.0"}`:          `{_format_version="expected one of: 1.1, 2.1, 3.0"}`,
 		`{"_format_version":"3.0","foo":[]}`: `{foo="unknown field"}`,
-		`{"_format_version":"3.0","services":[{"name":"x"}]}`:                                                                                `{services={{host="required field missing"}}}`,
-		`{"_format_version":"3.0","services":{"a":1}}`:                                                                                       `{services="expected an array"}`,
-		`{"_format_version":"3.0","services":[7]}`:                                                                                           `{services={"expected a record"}}`,
-		`{"_format_version":"3.0","services":[{"name":"d","host":"h"},{"name":"d","host":"h"}]}`:                                             `{services={[2]="uniqueness violation: 'services' entity with name set to 'd' already declared"}}`,
-		`{"_format_version":"3.0","routes":[{"name":"r","paths":["/x"],"service":"nope"}]}`:                                                  `{routes={r={"invalid reference 'service: nope' (no such entry in 'services')"}}}`,
-		`{"_format_version":"3.0","services":[{"name":"s","host":"h","routes":[{"paths":["x"]}]}]}`:                                          `{services={{routes={{paths={`,
-		`{"_format_version":"3.0","plugins":[{"name":"key-auth","_config":"none"}]}`:                                                         `no such entry in _plugin_configs: none`,
-		`{"_format_version":"3.0","services":[{"name":"s","host":"h","routes":1}]}`:                                                          `{services={{routes="expected an array"}}}`,
-		`{"_format_version":"3.0","services":[{"name":"s","host":"h","plugins":[{"name":"key-auth","consumer":"nope"}]}]}`:                   `{plugins={["1"]={"invalid reference 'consumer: nope' (no such entry in 'consumers')"}}}`,
-		`{"_format_version":"3.0","routes":[{"name":"r-1","paths":["/x"],"service":{"id":"` + uuid.Nil.String() + `"}}]}`:                    `{routes={["r-1"]={"invalid reference 'service: {\"id\":\"00000000-0000-0000-0000-000000000000\"}' (no such entry in 'services')"}}}`,
-		`{"_format_version":"3.0","consumers":[{"username":"a","custom_id":"x"},{"username":"b","custom_id":"x"}]}`:                          `{consumers={b="uniqueness violation: 'consumers' entity with custom_id set to 'x' already declared"}}`,
-		`{"_format_version":"3.0","services":[{"id":"` + uuid.Max.String() + `","host":"h"},{"id":"` + uuid.Max.String() + `","host":"h"}]}`: `'services' entity with primary key set to 'ffffffff-ffff-ffff-ffff-ffffffffffff' already declared`,
-		`{"_format_version":"3.0","foo":1,"services":[{"name":"x"}]}`:                                                                        `{foo="unknown field",services={{host="required field missing"}}}`,
-		`{"_format_version":"3.0","services":[{"id":7,"name":"x","host":"h"}]}`:                                                              `{services={{id="expected a string"}}}`,
-		`{"_format_version":"3.0","consumers":[{}]}`:                                                                                         `{consumers={{["@entity"]={"at least one of these fields must be non-empty: 'custom_id', 'username'"}}}}`,
+		`{"_format_version":"3.0","services":[{"name":"x"}]}`:                                                                                    `{services={{host="required field missing"}}}`,
+		`{"_format_version":"3.0","services":{"a":1}}`:                                                                                           `{services="expected an array"}`,
+		`{"_format_version":"3.0","services":[7]}`:                                                                                               `{services={"expected a record"}}`,
+		`{"_format_version":"3.0","services":[{"name":"d","host":"h"},{"name":"d","host":"h"}]}`:                                                 `{services={[2]="uniqueness violation: 'services' entity with name set to 'd' already declared"}}`,
+		`{"_format_version":"3.0","routes":[{"name":"r","paths":["/x"],"service":"nope"}]}`:                                                      `{routes={r={"invalid reference 'service: nope' (no such entry in 'services')"}}}`,
+		`{"_format_version":"3.0","services":[{"name":"s","host":"h","routes":[{"paths":["x"]}]}]}`:                                              `{services={{routes={{paths={`,
+		`{"_format_version":"3.0","plugins":[{"name":"key-auth","_config":"none"}]}`:                                                             `no such entry in _plugin_configs: none`,
+		`{"_format_version":"3.0","services":[{"name":"s","host":"h","routes":1}]}`:                                                              `{services={{routes="expected an array"}}}`,
+		`{"_format_version":"3.0","services":[{"name":"s","host":"h","plugins":[{"name":"key-auth","consumer":"nope"}]}]}`:                       `{plugins={["1"]={"invalid reference 'consumer: nope' (no such entry in 'consumers')"}}}`,
+		`{"_format_version":"3.0","routes":[{"name":"r-1","paths":["/x"],"service":{"id":"` + uuid.Nil().String() + `"}}]}`:                      `{routes={["r-1"]={"invalid reference 'service: {\"id\":\"00000000-0000-0000-0000-000000000000\"}' (no such entry in 'services')"}}}`,
+		`{"_format_version":"3.0","consumers":[{"username":"a","custom_id":"x"},{"username":"b","custom_id":"x"}]}`:                              `{consumers={b="uniqueness violation: 'consumers' entity with custom_id set to 'x' already declared"}}`,
+		`{"_format_version":"3.0","services":[{"id":"` + uuid.Max().String() + `","host":"h"},{"id":"` + uuid.Max().String() + `","host":"h"}]}`: `'services' entity with primary key set to 'ffffffff-ffff-ffff-ffff-ffffffffffff' already declared`,
+		`{"_format_version":"3.0","foo":1,"services":[{"name":"x"}]}`:                                                                            `{foo="unknown field",services={{host="required field missing"}}}`,
+		`{"_format_version":"3.0","services":[{"id":7,"name":"x","host":"h"}]}`:                                                                  `{services={{id="expected a string"}}}`,
+		`{"_format_version":"3.0","consumers":[{}]}`:                                                                                             `{consumers={{["@entity"]={"at least one of these fields must be non-empty: 'custom_id', 'username'"}}}}`,
 		"bad: [yaml": "failed parsing declarative configuration",
 		"7":          "expected an object",
 		"":           "expected an object",

@@ -9,10 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/google/uuid"
-
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/secrets/mask"
@@ -226,8 +225,7 @@ func flattenedError(def *entity.Def, d errorEntity, errs any) schema.Object {
 // isID reports whether a value is a UUID.
 func isID(v any) bool {
 	text, _ := v.(string)
-	_, err := uuid.Parse(text)
-	return err == nil && len(text) == 36
+	return uuids.IsValid(text)
 }
 
 // flattenMessages converts nested messages to a list of field and entity errors.

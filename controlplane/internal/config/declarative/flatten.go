@@ -7,13 +7,13 @@ import (
 	"slices"
 	"sort"
 	"strconv"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -370,11 +370,11 @@ func (f *flattener) referenceForChildren(def *entity.Def, fields schema.Object) 
 		b = []byte(fmt.Sprint(fields))
 	}
 
-	id := uuid.NewSHA1(uuid.NameSpaceOID, append([]byte(def.Kind()+"\x00"), b...))
+	id := uuids.V5(uuids.NamespaceOID, append([]byte(def.Kind()+"\x00"), b...))
 	n := f.duplicates[id]
 	f.duplicates[id]++
 	if n > 0 {
-		id = uuid.NewSHA1(id, []byte(strconv.Itoa(n)))
+		id = uuids.V5(id, []byte(strconv.Itoa(n)))
 	}
 
 	fields["id"] = id.String()

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/uuid"
-
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative/configtest"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
@@ -114,7 +113,7 @@ func TestLawJSONSchemaAcceptsValidFields(t *testing.T) {
 		for _, e := range configtest.List(document, def.Kind()) {
 			for _, f := range def.Schema.Fields {
 				if f.Type == schema.Foreign && e[f.Name] != nil {
-					e[f.Name] = schema.Object{"id": uuid.NameSpaceOID.String()}
+					e[f.Name] = schema.Object{"id": uuids.NamespaceOID.String()}
 				}
 			}
 

@@ -4,9 +4,8 @@ import (
 	"errors"
 	"maps"
 
-	"github.com/google/uuid"
-
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -80,7 +79,7 @@ func (s *sampler) validate(def *entity.Def, given schema.Object) error {
 	}
 
 	in := maps.Clone(given)
-	anyID := uuid.NameSpaceOID.String()
+	anyID := uuids.NamespaceOID.String()
 	key := "id"
 	if len(def.Schema.PrimaryKey) > 0 {
 		key = def.Schema.PrimaryKey[0]

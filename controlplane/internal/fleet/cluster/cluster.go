@@ -11,8 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 )
 
@@ -108,7 +108,7 @@ func New(o Options) (*Cluster, error) {
 	}
 	c := &Cluster{
 		o:        o,
-		id:       uuid.NewString(),
+		id:       uuid.New().String(),
 		started:  time.Now(),
 		handlers: map[string]func(context.Context, *message){},
 		peers:    map[string]*peer{},

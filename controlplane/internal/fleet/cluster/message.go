@@ -6,8 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 const (
@@ -87,7 +86,7 @@ func (c *Cluster) Call(ctx context.Context, to, topic string, request, response 
 	defer cancel()
 
 	timeout := time.Until(deadline)
-	m := &message{Topic: topic, Call: uuid.NewString(), Timeout: timeout - min(replyMargin, timeout/4)}
+	m := &message{Topic: topic, Call: uuid.New().String(), Timeout: timeout - min(replyMargin, timeout/4)}
 	replies := make(chan *message, 1)
 
 	c.mu.Lock()

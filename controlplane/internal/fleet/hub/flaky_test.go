@@ -8,8 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
@@ -125,7 +124,7 @@ func TestNoLostWakeups(t *testing.T) {
 			nodes := make([]*flakyNode, 40)
 			for i := range nodes {
 				f := &flakyNode{t: t, hub: h, last: first.Revision + changes, hello: hub.Hello{
-					NodeID: uuid.NewString(), BootID: "b", Repair: i%2 == 0, Manifest: i%3 == 0, Form: snapshot.Form(i % 4),
+					NodeID: uuid.New().String(), BootID: "b", Repair: i%2 == 0, Manifest: i%3 == 0, Form: snapshot.Form(i % 4),
 				}}
 				f.random = rand.New(&lockedSource{source: rand.NewPCG(seed, uint64(i)+1)})
 				f.at.Store(&store.Position{})

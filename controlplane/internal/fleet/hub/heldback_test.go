@@ -9,9 +9,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
@@ -84,7 +84,7 @@ func refusedWrites(t *testing.T, h *plane, writes ...store.Position) (refused []
 // this may count as rejected.
 func TestHeldEntityFailsOnlyItsOwnWrite(t *testing.T) {
 	type write struct{ kind, id, body string }
-	dependency := uuid.NewString()
+	dependency := uuid.New().String()
 	other, bad := write{"services", "other", "{}"}, write{"services", "bad", "{}"}
 
 	for _, c := range []struct {

@@ -6,8 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 )
@@ -37,7 +36,7 @@ func TestFakeNodesDoNotFillTheList(t *testing.T) {
 			for range 20 {
 				var made []*hub.Session
 				for range 100 {
-					last = uuid.NewString()
+					last = uuid.New().String()
 					s, err := f.hub.Connect(hub.Hello{NodeID: last, BootID: "b", Labels: labels})
 					if err != nil {
 						t.Fatal(err)

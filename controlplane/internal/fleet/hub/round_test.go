@@ -9,8 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
@@ -86,7 +85,7 @@ func newFleetWith(t *testing.T, n int, o hub.Options) *fleet {
 		t.Fatal(err)
 	}
 	for range n {
-		s, err := h.Connect(hub.Hello{NodeID: uuid.NewString(), BootID: uuid.NewString(), Position: head})
+		s, err := h.Connect(hub.Hello{NodeID: uuid.New().String(), BootID: uuid.New().String(), Position: head})
 		if err != nil {
 			t.Fatal(err)
 		}

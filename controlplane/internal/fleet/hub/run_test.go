@@ -9,8 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/heldback"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
@@ -114,7 +113,7 @@ func (p *plane) start(t *testing.T) (stop func()) {
 
 func join(t *testing.T, h *plane, hello hub.Hello) *hub.Session {
 	t.Helper()
-	hello.NodeID, hello.BootID = uuid.NewString(), "b"
+	hello.NodeID, hello.BootID = uuid.New().String(), "b"
 	s, err := h.Connect(hello)
 	if err != nil {
 		t.Fatal(err)

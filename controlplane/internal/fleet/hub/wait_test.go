@@ -8,9 +8,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/hub"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
@@ -179,7 +179,7 @@ func TestWaitIncludesReconnectingNode(t *testing.T) {
 		done <- outcome{r, err}
 	}()
 
-	if f.sessions[0], err = f.hub.Connect(hub.Hello{NodeID: id, BootID: uuid.NewString(), Position: before}); err != nil {
+	if f.sessions[0], err = f.hub.Connect(hub.Hello{NodeID: id, BootID: uuid.New().String(), Position: before}); err != nil {
 		t.Fatal(err)
 	}
 	f.nextStep(0)

@@ -16,8 +16,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/identity"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -87,7 +86,7 @@ func (c *cluster) node() *node {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return &node{c: c, id: uuid.NewString(), key: key}
+	return &node{c: c, id: uuid.New().String(), key: key}
 }
 
 func (n *node) request() []byte {
@@ -230,7 +229,7 @@ func TestAdmitNode(t *testing.T) {
 	c.assertErr("join", other.join(c.token(1)), nil)
 	c.assertErr("its own id", n.admit(n.id), nil)
 	c.assertErr("another id", n.admit(other.id), identity.ErrOtherNode)
-	c.assertErr("shared certificate, an id of its own", c.Admit(tls.ConnectionState{}, uuid.NewString()), nil)
+	c.assertErr("shared certificate, an id of its own", c.Admit(tls.ConnectionState{}, uuid.New().String()), nil)
 	c.assertErr("shared certificate, the id of a node that has joined", c.Admit(tls.ConnectionState{}, n.id), identity.ErrJoined)
 
 	with := n.connectionState()
@@ -293,7 +292,7 @@ func TestRevokeAndForget(t *testing.T) {
 	c.assertErr("forgotten", unseen.admit(unseen.id), identity.ErrReplaced)
 
 	// Revoke a node that uses the shared certificate.
-	id := uuid.NewString()
+	id := uuid.New().String()
 	c.assertErr("revoke a node with the shared certificate", c.Revoke(t.Context(), id), nil)
 	c.assertErr("it comes back", c.Admit(tls.ConnectionState{}, id), identity.ErrRevoked)
 	c.assertErr("forget it", c.Forget(t.Context(), id), nil)

@@ -11,9 +11,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/cluster/clustertls"
 )
 
@@ -68,7 +67,7 @@ func (a *Authority) Join(ctx context.Context, r JoinRequest) (*Issued, error) {
 	if record == nil || errors.Is(tokenErr, ErrTokenExpired) {
 		return nil, tokenErr
 	}
-	if _, err := uuid.Parse(r.NodeID); err != nil || len(r.NodeID) != 36 {
+	if !uuids.IsValid(r.NodeID) {
 		return nil, fmt.Errorf("%w: the node id is not a UUID", ErrRequest)
 	}
 

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"strconv"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 )
 
 // A clone is a process that claims the node ID of another connected process. While both are connected
@@ -16,7 +17,7 @@ const maxClones = 128
 
 // cloneID derives the ID of a node's nth clone. All control planes derive the same ID.
 func cloneID(id string, number int) string {
-	return uuid.NewSHA1(uuid.Nil, []byte(id+"/"+strconv.Itoa(number))).String()
+	return uuids.V5(uuid.Nil(), []byte(id+"/"+strconv.Itoa(number))).String()
 }
 
 // assignIDLocked returns the ID under which to list a connecting process, or "" if there are too many

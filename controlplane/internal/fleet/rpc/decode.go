@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
@@ -20,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/cluster/clustertls"
 	"github.com/sluice-gateway/sluice/shared/cluster/roothash"
 )
@@ -188,7 +188,7 @@ func decodeHello(link linkInfo, m *configv1.Hello) (hub.Hello, error) {
 	if size := proto.Size(m); size > maxHello {
 		return h, fmt.Errorf("hello has %d bytes; the limit is %d", size, maxHello)
 	}
-	if _, err := uuid.Parse(h.NodeID); err != nil || len(h.NodeID) != 36 {
+	if !uuids.IsValid(h.NodeID) {
 		return h, errors.New("node_id: is not a UUID")
 	}
 	for name, text := range map[string]string{"boot_id": h.BootID, "hostname": h.Hostname, "version": h.Version, "source": h.Source} {

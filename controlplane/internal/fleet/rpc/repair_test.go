@@ -7,8 +7,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
@@ -526,11 +525,11 @@ func TestDeltaWireSize(t *testing.T) {
 	n := p.connect(h)
 	n.recv()
 
-	id := uuid.NewString()
+	id := uuid.New().String()
 	body := fmt.Appendf(nil, `{"created_at":1795660129,"destinations":null,"headers":null,"hosts":null,"https_redirect_status_code":426,"id":%q,`+
 		`"methods":["GET","POST"],"name":"cart-checkout-r17","path_handling":"v0","paths":["/cart/v1/checkout"],"preserve_host":false,`+
 		`"protocols":["http","https"],"regex_priority":0,"request_buffering":true,"response_buffering":true,"service":{"id":%q},"snis":null,`+
-		`"sources":null,"strip_path":true,"tags":null,"updated_at":1795660129}`, id, uuid.NewString())
+		`"sources":null,"strip_path":true,"tags":null,"updated_at":1795660129}`, id, uuid.New().String())
 	_, err := p.store.Update(t.Context(), store.Info{}, func(tx store.WriteTx) error { return tx.Put("routes", id, body, nil) })
 	if err != nil {
 		t.Fatal(err)

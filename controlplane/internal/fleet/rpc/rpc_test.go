@@ -14,8 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/klauspost/compress/zstd"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
@@ -35,6 +35,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/cluster/clustertls"
 	"github.com/sluice-gateway/sluice/shared/cluster/dictionary"
 	"github.com/sluice-gateway/sluice/shared/cluster/roothash"
@@ -234,7 +235,7 @@ func (p *testPlane) remove(name string) store.Position {
 	return p.awaitHub(at)
 }
 
-func id(name string) string { return uuid.NewSHA1(uuid.Nil, []byte(name)).String() }
+func id(name string) string { return uuids.V5(uuid.Nil(), []byte(name)).String() }
 
 func body(name string) []byte {
 	return fmt.Appendf(nil, `{"name":%q,"pad":"%s"}`, name, strings.Repeat("x", 500))
@@ -285,7 +286,7 @@ func (p *testPlane) connect(hello *configv1.Hello) *node {
 }
 
 func hello(name string) *configv1.Hello {
-	return &configv1.Hello{NodeId: id(name), BootId: uuid.NewString(), Hostname: name, Version: "1", ProtocolMin: 1, ProtocolMax: 1, Source: "none"}
+	return &configv1.Hello{NodeId: id(name), BootId: uuid.New().String(), Hostname: name, Version: "1", ProtocolMin: 1, ProtocolMax: 1, Source: "none"}
 }
 
 func (n *node) send(m *configv1.SyncRequest) {

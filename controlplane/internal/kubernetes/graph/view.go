@@ -2,10 +2,11 @@ package graph
 
 import (
 	"fmt"
+	"uuid"
 
-	"github.com/google/uuid"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -120,7 +121,7 @@ func (v *View) Keep(kind, key string) bool {
 func (v *View) ID(kind, key string) string { return entityID(v.unit.Name, kind, key) }
 
 func entityID(unit, kind, key string) string {
-	return uuid.NewSHA1(idNamespace, []byte(unit+"\x00"+kind+"\x00"+key)).String()
+	return uuids.V5(idNamespace, []byte(unit+"\x00"+kind+"\x00"+key)).String()
 }
 
 func (v *View) applyTrust(e Entity) Entity {

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
 
@@ -60,7 +60,7 @@ func open(ctx context.Context, o Options) (*Store, error) {
 	started := time.Now()
 	switch info, err := os.Stat(o.Path); {
 	case errors.Is(err, fs.ErrNotExist):
-		if err := createStoreFile(o.Path, cmp.Or(o.Lineage, uuid.NewString())); err != nil {
+		if err := createStoreFile(o.Path, cmp.Or(o.Lineage, uuid.New().String())); err != nil {
 			return nil, err
 		}
 		o.Logger.Info("created a new store", "path", o.Path)

@@ -3,8 +3,8 @@ package bolt
 import (
 	"context"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
@@ -39,7 +39,7 @@ func (l *Ledger) LastUses(_ context.Context, consumer uuid.UUID) (map[uuid.UUID]
 		for credential, value := range entriesFrom(tx, bucketRecent, append([]byte{usageCredential}, consumer[:]...), nil) {
 			uses[uuid.UUID(credential)] = usageNumber(value)
 		}
-		isOwn := func(c *usage.Count) bool { return c.Consumer == consumer && c.Credential != uuid.Nil }
+		isOwn := func(c *usage.Count) bool { return c.Consumer == consumer && c.Credential != uuid.Nil() }
 		for _, c := range readPending(tx, []byte{logOf(consumer)}, isOwn) {
 			uses[c.Credential] = max(uses[c.Credential], c.LastUsed)
 		}

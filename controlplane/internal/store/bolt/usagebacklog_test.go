@@ -6,8 +6,7 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 )
@@ -27,7 +26,7 @@ func BenchmarkUsageBacklog(b *testing.B) {
 	defer func() { _ = l.Close() }()
 
 	for b.Loop() {
-		process := uuid.NewString()
+		process := uuid.New().String()
 		var senders sync.WaitGroup
 		for source := range batches {
 			senders.Go(func() {

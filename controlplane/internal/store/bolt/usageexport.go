@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
@@ -56,7 +56,7 @@ func (e *usageExport) readAccounts(tx *bbolt.Tx, from []byte) (next []byte, err 
 	}
 
 	for _, c := range pending {
-		if c.Credential != uuid.Nil {
+		if c.Credential != uuid.Nil() {
 			e.part.LastUses = append(e.part.LastUses, usage.LastUse{Consumer: c.Consumer, Credential: c.Credential, At: c.LastUsed})
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"context"
 	"encoding/binary"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
@@ -152,7 +152,7 @@ func fold(tx *bbolt.Tx, log byte) error {
 		if err := foldCount(recent, past, c, today); err != nil {
 			return err
 		}
-		if c.Credential == uuid.Nil {
+		if c.Credential == uuid.Nil() {
 			continue
 		}
 		if err := raiseLastUse(recent, usage.LastUse{Consumer: c.Consumer, Credential: c.Credential, At: c.LastUsed}); err != nil {

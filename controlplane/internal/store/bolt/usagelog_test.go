@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 )
@@ -27,7 +27,7 @@ func TestFoldingChangesNoResult(t *testing.T) {
 	mustSucceed(t, l.Add(t.Context(), usage.Batch{Source: "node", Sequence: 1, Counts: counts}))
 	read := func() (results []any) {
 		for n := range byte(consumers) {
-			days, err := l.Daily(t.Context(), uuid.Nil, uuid.UUID{1, n})
+			days, err := l.Daily(t.Context(), uuid.Nil(), uuid.UUID{1, n})
 			mustSucceed(t, err)
 			uses, err := l.LastUses(t.Context(), uuid.UUID{1, n})
 			mustSucceed(t, err)

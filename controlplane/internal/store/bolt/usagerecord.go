@@ -6,8 +6,8 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.etcd.io/bbolt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
@@ -25,7 +25,7 @@ const (
 	usageDays       = 'd' // accountKey: varints of each recent day and its requests
 
 	expirySize = 4
-	uuidSize   = len(uuid.Nil)
+	uuidSize   = len(uuid.UUID{})
 )
 
 // accountKey is the IDs of a workspace and a consumer.

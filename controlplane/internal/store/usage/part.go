@@ -1,6 +1,6 @@
 package usage
 
-import "github.com/google/uuid"
+import "uuid"
 
 // Part is some of a ledger's contents. Its JSON is the format of backups.
 type Part struct {

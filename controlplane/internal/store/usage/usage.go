@@ -7,8 +7,7 @@ import (
 	"cmp"
 	"context"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 const (

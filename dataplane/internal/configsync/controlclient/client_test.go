@@ -14,8 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/klauspost/compress/zstd"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
@@ -257,7 +257,7 @@ func (c *fakeControlPlane) start(a *applier, change func(o *controlclient.Option
 func (c *fakeControlPlane) startWith(a config.Applier, change func(o *controlclient.Options)) *client {
 	c.t.Helper()
 	o := controlclient.Options{
-		Address: c.address, TLS: c.identity.Client(""), NodeID: uuid.NewString(), BootID: uuid.NewString(), Hostname: "h", Version: "1",
+		Address: c.address, TLS: c.identity.Client(""), NodeID: uuid.New().String(), BootID: uuid.New().String(), Hostname: "h", Version: "1",
 		Declarations: bundled, Applier: a, MinBackoff: 5 * time.Millisecond, MaxBackoff: 50 * time.Millisecond,
 	}
 	if testnet.Simulated() {

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/klauspost/compress/s2"
 	"google.golang.org/protobuf/proto"
 
@@ -79,10 +79,10 @@ func TestEncodingLeaseRequestsAllocatesNothingForEach(t *testing.T) {
 
 func TestCompressedReportIsSmallAndUnchanged(t *testing.T) {
 	list := &configv1.LeaseRequests{}
-	config := uuid.NewString()
+	config := uuid.New().String()
 	for range 512 {
-		key := ":1:" + uuid.NewString() + ":month"
-		list.Requests = append(list.Requests, &configv1.LeaseRequest{Counter: config + key, Group: config + uuid.Nil.String() + key, Limit: 1000, Used: 1})
+		key := ":1:" + uuid.New().String() + ":month"
+		list.Requests = append(list.Requests, &configv1.LeaseRequest{Counter: config + key, Group: config + uuid.Nil().String() + key, Limit: 1000, Used: 1})
 	}
 	want := &configv1.SyncRequest{Message: &configv1.SyncRequest_Ask{Ask: &configv1.Ask{Question: &configv1.Ask_LeaseRequests{LeaseRequests: list}}}}
 

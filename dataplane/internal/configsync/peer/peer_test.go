@@ -14,8 +14,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
@@ -34,7 +33,7 @@ func must[T any](v T, err error) T {
 func issueCertificate(t *testing.T, ca *tls.Certificate, life time.Duration, uris ...*url.URL) *tls.Certificate {
 	t.Helper()
 	o := tlstest.Options{
-		Name: uuid.NewString(), CA: ca == nil, NotBefore: time.Now().AddDate(0, 0, -1), NotAfter: time.Now().Add(life),
+		Name: uuid.New().String(), CA: ca == nil, NotBefore: time.Now().AddDate(0, 0, -1), NotAfter: time.Now().Add(life),
 		Edit: func(c *x509.Certificate) {
 			c.URIs = uris
 			c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
@@ -102,7 +101,7 @@ func TestMembership(t *testing.T) {
 		return holding(issueCertificate(t, ca, life, clustertls.NodeURI(id, epoch)))
 	}
 
-	self, good, revoked, rejoined := uuid.NewString(), uuid.NewString(), uuid.NewString(), uuid.NewString()
+	self, good, revoked, rejoined := uuid.New().String(), uuid.New().String(), uuid.New().String(), uuid.New().String()
 	list := []*clusterv1.Revocation{{NodeId: revoked, Revoked: true}, {NodeId: rejoined, MinEpoch: 2}}
 	shared, member := sharedTrust(t), joined(self, 1, time.Hour)
 
@@ -147,12 +146,12 @@ func TestMembership(t *testing.T) {
 }
 
 func TestFetchTriesNewestFirstAndSkipsRevokedPeers(t *testing.T) {
-	trust, revoked := sharedTrust(t), uuid.NewString()
-	n := newClientNode(t, uuid.NewString(), trust,
+	trust, revoked := sharedTrust(t), uuid.New().String()
+	n := newClientNode(t, uuid.New().String(), trust,
 		startPeer(t, revoked, trust, 9),
-		startPeer(t, uuid.NewString(), trust, 2),
-		startPeer(t, uuid.NewString(), trust, 3),
-		startPeer(t, uuid.NewString(), trust, 1, &clusterv1.Revocation{NodeId: revoked, Revoked: true}))
+		startPeer(t, uuid.New().String(), trust, 2),
+		startPeer(t, uuid.New().String(), trust, 3),
+		startPeer(t, uuid.New().String(), trust, 1, &clusterv1.Revocation{NodeId: revoked, Revoked: true}))
 	var tried []uint64
 	err := n.Fetch(t.Context(), func(u config.Update) error {
 		if tried = append(tried, u.To.Revision); len(tried) == 1 || len(u.Changes) != 3 {
@@ -174,7 +173,7 @@ func TestDamagedListRefusesAllPeers(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, listFile), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := (&service{node: New(Options{Dir: dir})}).authorize(t.Context(), uuid.NewString()); err == nil {
+		if _, err := (&service{node: New(Options{Dir: dir})}).authorize(t.Context(), uuid.New().String()); err == nil {
 			t.Errorf("a peer is served with the list %q", text)
 		}
 	}

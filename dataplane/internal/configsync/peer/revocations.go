@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -19,6 +18,7 @@ import (
 
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
 	"github.com/sluice-gateway/sluice/shared/base/atomicfile"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/cluster/clustertls"
 )
 
@@ -36,7 +36,7 @@ type revocationList = clusterv1.RevocationList
 func checkNotRevoked(list *revocationList, leaf *x509.Certificate, id string) error {
 	named, epoch, joined := clustertls.NodeOf(leaf)
 	switch {
-	case len(id) != 36 || uuid.Validate(id) != nil:
+	case !uuids.IsValid(id):
 		return errors.New("node_id is not a UUID")
 	case joined && named != id:
 		return fmt.Errorf("node %s presents the certificate of node %s", id, named)

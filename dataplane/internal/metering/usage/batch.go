@@ -3,8 +3,7 @@ package usage
 import (
 	"slices"
 	"sync"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 const (
@@ -18,12 +17,12 @@ type ids [idsSize]byte
 
 // parseIDs converts the entry's IDs to binary. It reports false if the consumer or workspace ID is not a UUID, as when a plugin made up the consumer.
 func (e *entry) parseIDs(into *ids) bool {
-	consumer, err := uuid.ParseBytes(e.consumer[:])
-	if err != nil {
+	var consumer, credential uuid.UUID
+	if err := consumer.UnmarshalText(e.consumer[:]); err != nil {
 		return false
 	}
 	copy(into[uuidSize:], consumer[:])
-	if credential, err := uuid.ParseBytes(e.credential[:]); err == nil {
+	if err := credential.UnmarshalText(e.credential[:]); err == nil {
 		copy(into[2*uuidSize:], credential[:])
 	}
 	if e.workspace == "" {

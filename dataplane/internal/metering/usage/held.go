@@ -6,8 +6,7 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/shared/dial/retry"
 )

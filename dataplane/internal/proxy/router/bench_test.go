@@ -8,9 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -32,7 +31,7 @@ func catalogueRoutes(n int) []*entity.Route {
 	out := make([]*entity.Route, n)
 	for i := range out {
 		out[i] = &entity.Route{
-			ID:        uuid.NewSHA1(uuid.NameSpaceOID, []byte(fmt.Sprint(i))).String(),
+			ID:        uuids.V5(uuids.NamespaceOID, []byte(fmt.Sprint(i))).String(),
 			Paths:     []string{cataloguePath(i)},
 			Protocols: []string{"http", "https"},
 		}

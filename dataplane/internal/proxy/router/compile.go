@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/match/ipset"
@@ -344,7 +344,7 @@ func (c *compiler) pathSortKeys() []sortKey {
 
 	for i, p := range r.Paths {
 		groupName := r.ID + "#" + strconv.Itoa(groups[pathGroup(p)])
-		keys[i] = sortKeyOf(uuid.NewSHA1(pathGroupNamespace, []byte(groupName)).String())
+		keys[i] = sortKeyOf(uuids.V5(pathGroupNamespace, []byte(groupName)).String())
 	}
 	return keys
 }

@@ -6,8 +6,7 @@ import (
 	"encoding/hex"
 	"strings"
 	"sync"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
 	"github.com/sluice-gateway/sluice/shared/entity"

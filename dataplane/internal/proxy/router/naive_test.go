@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
@@ -202,7 +202,7 @@ func (n *naiveMatcher) precedence(r *entity.Route, path string, q *router.Reques
 	}
 	if len(groups) > 1 {
 		index := slices.Index(groups, group(path)) + 1
-		k.id = uuid.NewSHA1(uuid.MustParse("7f145bf9-0dce-4f91-98eb-debbce4b9f6b"), []byte(r.ID+"#"+strconv.Itoa(index))).String()
+		k.id = uuids.V5(uuid.MustParse("7f145bf9-0dce-4f91-98eb-debbce4b9f6b"), []byte(r.ID+"#"+strconv.Itoa(index))).String()
 	}
 	return k
 }

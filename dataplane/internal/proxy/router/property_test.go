@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"uuid"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/entity"

@@ -6,9 +6,9 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"uuid"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/google/uuid"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -192,7 +192,7 @@ func (u *Upstream) hashCookie(x *pdk.Exchange) string {
 		return v
 	}
 	if x.HashCookie == "" {
-		x.HashCookie = uuid.NewString()
+		x.HashCookie = uuid.New().String()
 		x.HashCookieLine = name + "=" + x.HashCookie + "; Path=" + u.Entity.HashOnCookiePath + "; Same-Site=Lax; HttpOnly"
 	}
 	return x.HashCookie

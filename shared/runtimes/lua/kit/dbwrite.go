@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	glua "github.com/yuin/gopher-lua"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -89,7 +89,7 @@ func generateValues(s *schema.Schema, fields schema.Object) {
 		switch _, given := fields[f.Name]; {
 		case given:
 		case f.UUID && (f.Auto || f.Name == "id"):
-			fields[f.Name] = uuid.NewString()
+			fields[f.Name] = uuid.New().String()
 		case f.Auto && f.Type == schema.String:
 			fields[f.Name] = schema.RandomString()
 		}

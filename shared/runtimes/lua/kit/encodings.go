@@ -11,10 +11,11 @@ import (
 	"hash"
 	"hash/crc32"
 	"strings"
+	"uuid"
 
-	"github.com/google/uuid"
 	glua "github.com/yuin/gopher-lua"
 
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/runtimes/lua"
 )
@@ -185,10 +186,10 @@ func goModules() map[string]glua.LGFunction {
 	}
 }
 
-func newUUID(l *glua.LState) int { return lua.Return(l, glua.LString(uuid.NewString())) }
+func newUUID(l *glua.LState) int { return lua.Return(l, glua.LString(uuid.New().String())) }
 
 func isUUID(l *glua.LState) int {
-	return lua.Return(l, glua.LBool(len(l.ToString(1)) == 36 && uuid.Validate(l.ToString(1)) == nil))
+	return lua.Return(l, glua.LBool(uuids.IsValid(l.ToString(1))))
 }
 
 // newDigest pushes the digest object that resty.sha256 and similar modules return.

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/hint"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -100,7 +101,7 @@ func eachText(v any, path string, fn func(path, text string)) {
 // eachID calls fn for each string in a value that is a UUID.
 func eachID(v any, fn func(id string)) {
 	eachText(v, "", func(_, text string) {
-		if model.IsUUID(text) {
+		if uuids.IsValid(text) {
 			fn(model.CanonicalID(text))
 		}
 	})

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
@@ -216,7 +215,7 @@ func (d *dumper) nameOrID(k *model.Kind, id string) string {
 
 	body, _ := d.tx.Get(k.Name, id) // a missing entity has no name
 	name := model.UniqueValue(schema.Peek(body, field), field)
-	if name == "" || uuid.Validate(name) == nil {
+	if _, err := uuid.Parse(name); name == "" || err == nil {
 		return id
 	}
 	return name

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -56,7 +56,7 @@ func nameForDerivedID(k *model.Kind, given, in schema.Object) string {
 
 // deriveID derives an ID from a name, so the same document always yields the same IDs.
 func deriveID(k *model.Kind, name string) string {
-	return uuid.NewSHA1(uuid.NewSHA1(idNamespace, []byte(k.Name)), []byte(name)).String()
+	return uuids.V5(uuids.V5(idNamespace, []byte(k.Name)), []byte(name)).String()
 }
 
 // resolveReference returns the ID of the entity that a reference points to.

@@ -1,7 +1,7 @@
 package bulk
 
 import (
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 )

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -76,7 +77,7 @@ func (r *replacer) settleReference(f model.Reference, p *pendingEntity) {
 func describeWritten(target *model.Kind, reference any) string {
 	switch reference := reference.(type) {
 	case string:
-		if model.IsUUID(reference) {
+		if uuids.IsValid(reference) {
 			return target.DescribeMember(target.PK, reference)
 		}
 		return target.DescribeMember(cmp.Or(target.Schema.EndpointKey, target.PK), reference)

@@ -11,11 +11,12 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"uuid"
 
-	"github.com/google/uuid"
 	"go.yaml.in/yaml/v4"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/plugins/plugintest"
@@ -71,7 +72,7 @@ func Generate(t testing.TB, o Options) schema.Object {
 		for _, e := range List(document, def.Kind()) {
 			g.vary(def.Schema, e)
 			if o.IDs && e["id"] == nil {
-				e["id"] = uuid.NewSHA1(uuid.Nil, fmt.Append(nil, g.Uint64())).String()
+				e["id"] = uuids.V5(uuid.Nil(), fmt.Append(nil, g.Uint64())).String()
 				e["created_at"] = 1e9 + g.Int64N(1e8)
 			}
 		}

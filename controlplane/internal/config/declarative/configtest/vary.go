@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/uuid"
-
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -43,7 +42,7 @@ func (g generator) try(s *schema.Schema, e schema.Object, change func(schema.Obj
 	in := maps.Clone(changed)
 	for i := range s.Fields {
 		if f := &s.Fields[i]; f.Type == schema.Foreign && in[f.Name] != nil {
-			in[f.Name] = schema.Object{"id": uuid.NameSpaceOID.String()}
+			in[f.Name] = schema.Object{"id": uuids.NamespaceOID.String()}
 		}
 	}
 	for _, d := range dialect.All() {

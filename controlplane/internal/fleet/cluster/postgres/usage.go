@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -119,7 +119,7 @@ func (u *Usage) Add(ctx context.Context, b usage.Batch) error {
 			return err
 		}
 
-		_, err = tx.Exec(ctx, raiseLastUses, consumers, credentials, times, uuid.Nil)
+		_, err = tx.Exec(ctx, raiseLastUses, consumers, credentials, times, uuid.Nil())
 		return err
 	})
 }

@@ -6,8 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster/postgres"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
@@ -94,7 +93,7 @@ func checkLedger(t *testing.T, ledger usage.Ledger) {
 	one := all[0]
 	days, uses := map[usage.Day]usage.Requests{}, map[uuid.UUID]int64{}
 	for _, c := range all {
-		if c.Consumer == one.Consumer && c.Credential != uuid.Nil {
+		if c.Consumer == one.Consumer && c.Credential != uuid.Nil() {
 			uses[c.Credential] = max(uses[c.Credential], c.LastUsed)
 		}
 		if c.Consumer == one.Consumer && c.Workspace == one.Workspace {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
@@ -168,7 +168,7 @@ func (u *Usage) Import(ctx context.Context, p *usage.Part) error {
 		times = append(times, use.At)
 	}
 
-	if _, err := u.pool.Exec(ctx, raiseLastUses, consumers, credentials, times, uuid.Nil); err != nil {
+	if _, err := u.pool.Exec(ctx, raiseLastUses, consumers, credentials, times, uuid.Nil()); err != nil {
 		return err
 	}
 

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 	"github.com/jackc/pgx/v5"
 
@@ -87,7 +87,7 @@ func TestRetentionHoldsThroughCopies(t *testing.T) {
 			}
 		}
 
-		days, err := ledger.Daily(t.Context(), uuid.Nil, consumer)
+		days, err := ledger.Daily(t.Context(), uuid.Nil(), consumer)
 		if err != nil || len(days) > 130 {
 			t.Errorf("%s: Daily() has %d days, %v, want at most 130", name, len(days), err)
 		}
@@ -159,7 +159,7 @@ func TestReleasedTablesExportWithoutAWriteAndMigrate(t *testing.T) {
 	}
 	server.SQL(t, fmt.Sprintf(`INSERT INTO sluice.usage_days VALUES ('%s', '%s', %d, 0, 7, 0, 0, 0, 0);
 		INSERT INTO sluice.cluster_leases (key, shares, total, window_end) VALUES (decode(md5('a'), 'hex'), '{"00000000000000ff": [2, 3, 9]}', 3, %d)`,
-		uuid.Nil, uuid.UUID{1}, today-30, time.Now().Unix()+3600))
+		uuid.Nil(), uuid.UUID{1}, today-30, time.Now().Unix()+3600))
 
 	expect := func(name string, ledger usage.Ledger) {
 		t.Helper()

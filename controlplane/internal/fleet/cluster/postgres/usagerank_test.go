@@ -5,8 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/cluster/postgres"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"

@@ -3,6 +3,7 @@ package model
 import (
 	"fmt"
 
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -24,7 +25,7 @@ func (k *Kind) Contradiction(reference any, find func(field, value string) strin
 		id := find(u.Name, value)
 		switch {
 		case id == "":
-		case !IsUUID(firstID):
+		case !uuids.IsValid(firstID):
 			first, firstID = u.Name, id
 		case CanonicalID(id) != CanonicalID(firstID):
 			return fmt.Sprintf("%s and %s do not name the same entity; give only one of the two",

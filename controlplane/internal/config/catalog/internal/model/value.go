@@ -5,8 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/uuid"
-
+	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -34,12 +33,9 @@ func LinkedIDs(v any) (ids []string) {
 	return ids
 }
 
-// IsUUID reports whether s is a UUID with hyphens.
-func IsUUID(s string) bool { return len(s) == 36 && uuid.Validate(s) == nil }
-
 // CanonicalID returns an ID in its stored form: UUIDs are lowercased.
 func CanonicalID(id string) string {
-	if IsUUID(id) {
+	if uuids.IsValid(id) {
 		return strings.ToLower(id)
 	}
 	return id

@@ -7,8 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/llm/tree"
 )
@@ -23,7 +22,7 @@ const SignatureSeparator = "__sig_"
 const GeneratedCallPrefix = "call_gw_"
 
 // NewID returns a random ID.
-func NewID(prefix string) string { return prefix + strings.ReplaceAll(uuid.NewString(), "-", "") }
+func NewID(prefix string) string { return prefix + strings.ReplaceAll(uuid.New().String(), "-", "") }
 
 // maxEmbeddedThinking bounds the thinking in a tool call's ID, in bytes. The client sends it twice in
 // every later request.
