@@ -27,7 +27,7 @@ jobs:
       # That engine cannot nest its cgroups in the container's, nor its overlay file systems on the container's.
       options: --privileged --init ${{ matrix.job == 'release' && '--cgroupns=host --volume /tmp' || '' }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # make breaking, api-check and upgrade-test need earlier commits
           persist-credentials: false
@@ -46,7 +46,7 @@ jobs:
           GIT_CONFIG_VALUE_0: "*"
       - name: Keep the test results, and the conformance report and logs
         if: always() && (matrix.job == 'test' || matrix.job == 'integration')
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.job }}
           include-hidden-files: true

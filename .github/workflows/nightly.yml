@@ -21,7 +21,7 @@ jobs:
       image: buildpack-deps:bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           fetch-depth: 0 # some targets build the last release
@@ -35,7 +35,7 @@ jobs:
           GIT_CONFIG_VALUE_0: "*"
       - name: Keep the failing inputs
         if: failure() && matrix.target == 'fuzz'
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: fuzz-inputs
           path: "**/testdata/fuzz/**"
@@ -54,7 +54,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 350
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup

@@ -18,7 +18,7 @@ jobs:
     outputs:
       registry: ${{ steps.check.outputs.registry }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: check
@@ -42,7 +42,7 @@ jobs:
       image: buildpack-deps:bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
@@ -61,7 +61,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
@@ -87,7 +87,7 @@ jobs:
       image: buildpack-deps:bookworm
       options: --privileged --init --cgroupns=host --volume /tmp # for a private Docker engine, as in ci.yml
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
@@ -111,7 +111,7 @@ jobs:
     runs-on: ubuntu-24.04 # has Docker and Helm
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: VERSION="${GITHUB_REF_NAME#v}" scripts/publish.sh release

@@ -16,7 +16,7 @@ runs:
   using: composite
   steps:
     - id: go
-      uses: actions/setup-go@v6
+      uses: actions/setup-go@v7
       with:
         go-version: "1.27" # as in go.work
         check-latest: true
@@ -33,7 +33,7 @@ runs:
       env:
         PREFIX: ${{ inputs.cache }}-${{ runner.arch }}-go${{ steps.go.outputs.go-version }}-
     - if: inputs.cache != '' && inputs.save-cache == 'true'
-      uses: actions/cache@v5
+      uses: actions/cache@v6
       with:
         key: ${{ steps.key.outputs.today }}
         restore-keys: ${{ steps.key.outputs.prefix }}
@@ -42,7 +42,7 @@ runs:
           bin/tools
           bin/releases
     - if: inputs.cache != '' && inputs.save-cache != 'true'
-      uses: actions/cache/restore@v5
+      uses: actions/cache/restore@v6
       with:
         key: ${{ steps.key.outputs.today }}
         restore-keys: ${{ steps.key.outputs.prefix }}
@@ -51,10 +51,10 @@ runs:
           ~/.cache/go-build
           bin/tools
           bin/releases
-    - uses: actions/setup-node@v5
+    - uses: actions/setup-node@v7
       with:
         node-version: 26
-    - uses: mamba-org/setup-micromamba@add3a49764cedee8ee24e82dfde87f5bc2914462 # v2.0.7
+    - uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3.2.1
       if: inputs.test-tools == 'true'
       with:
         init-shell: none
