@@ -112,6 +112,9 @@ func TestRolloutThatCrashesCanaryNode(t *testing.T) {
 	canary.stop()
 	canary.start()
 	c.awaitState(canary, "applied")
+	if got := fmt.Sprint(c.nodeRow(canary)["left_out"]); got != "[]" {
+		t.Errorf("the staged node skips %s, want nothing", got)
+	}
 	wantSubset(t, "after a clean restart", c.get(r).text("evidence", "verdict"), "insufficient")
 	canary.kill()
 	canary.start()

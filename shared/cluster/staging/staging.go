@@ -14,6 +14,9 @@ const (
 // changes. Their IDs have the form "kind/id".
 const StableKind = "rollout_stable"
 
+// IsBookkeeping reports whether a kind is one of the above, which a data plane stores but does not serve.
+func IsBookkeeping(kind string) bool { return kind == MarkerKind || kind == StableKind }
+
 // Absent is the body of a StableKind entity if the rollout created the entity, so that it has no
 // pre-rollout body.
 const Absent = "{}"

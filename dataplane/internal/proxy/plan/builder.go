@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
+	"github.com/sluice-gateway/sluice/shared/cluster/staging"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
@@ -188,7 +189,7 @@ func (n *buildState) recordUnsupported(p *Plan, changes []config.Change) {
 	for i := range changes {
 		c := &changes[i]
 		switch {
-		case n.b.options.Kinds.ByKind(c.Kind) != nil:
+		case n.b.options.Kinds.ByKind(c.Kind) != nil, staging.IsBookkeeping(c.Kind):
 		case c.Op == config.Delete || c.MustUnderstand:
 			edit.Delete(c.Kind + "/" + c.ID)
 		default:

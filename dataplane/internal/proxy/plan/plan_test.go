@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
+	"github.com/sluice-gateway/sluice/shared/cluster/staging"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -348,6 +349,18 @@ func TestUnknownKindsAreIgnored(t *testing.T) {
 	r.apply(false, config.Change{Op: config.Delete, Kind: "novelties", ID: "n"})
 	if r.route("/") == nil || r.Current().EntityCount() != 1 {
 		t.Errorf("%d entities", r.Current().EntityCount())
+	}
+}
+
+func TestStagedConfigurationSkipsNothing(t *testing.T) {
+	r := newFixture(t)
+	skipped, err := r.Apply(t.Context(), config.Update{Full: true, Changes: []config.Change{
+		put("routes", "r", object{"paths": []string{"/"}}),
+		{Op: config.Put, Kind: staging.MarkerKind, ID: staging.MarkerID, Body: []byte(`{"id":"1"}`)},
+		{Op: config.Put, Kind: staging.StableKind, ID: "routes/r", Body: []byte(staging.Absent)},
+	}})
+	if err != nil || len(skipped) != 0 {
+		t.Errorf("Apply() = %v, %v, want nothing skipped", skipped, err)
 	}
 }
 
