@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// deliveryPatience is how long a stopping node waits for its delivery to make progress. Delivery may outlast the
-	// grace period only by deliveryOvertime, because the node must still flush its logs before the supervisor kills it.
-	deliveryPatience = 5 * time.Second
+	// deliveryPatience is how long a stopping node waits for its delivery to make progress, if the grace period has no end.
+	deliveryPatience = time.Minute
+	// deliveryOvertime is how long delivery may outlast the grace period. The node must still flush its logs before the
+	// supervisor kills it.
 	deliveryOvertime = time.Second
 	deliveryPause    = 50 * time.Millisecond
 )
@@ -35,13 +36,39 @@ func (d *DataPlane) lastDelivery() lifecycle.Actor {
 		Execute: func() error { <-done; return nil },
 		Interrupt: func(grace context.Context) {
 			defer close(done)
-			ctx, cancel := context.WithCancelCause(context.WithoutCancel(grace))
-			defer cancel(nil)
-			stop := context.AfterFunc(grace, func() { time.AfterFunc(deliveryOvertime, func() { cancel(errGraceEnded) }) })
-			defer stop()
-			go d.cancelWithoutProgress(ctx, cancel)
+			ctx, release := deliveryContext(grace, d.deliveryProgress)
+			defer release()
 			d.deliverRemaining(ctx)
 		},
+	}
+}
+
+// deliveryContext returns a context that ends shortly after the grace period. While that has no end, the context ends
+// once the result of progress has not changed for deliveryPatience.
+func deliveryContext(grace context.Context, progress func() [2]uint64) (_ context.Context, release func()) {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(grace))
+	stop := context.AfterFunc(grace, func() { time.AfterFunc(deliveryOvertime, func() { cancel(errGraceEnded) }) })
+
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		last := progress()
+		progressed := time.Now()
+		for retry.Sleep(ctx, deliveryPause) {
+			if now := progress(); now != last {
+				last = now
+				progressed = time.Now()
+			}
+			_, limited := lifecycle.GraceEnd(grace) // the quit command can set an end at any time
+			if !limited && time.Since(progressed) >= deliveryPatience {
+				cancel(errNoProgress)
+			}
+		}
+	})
+
+	return ctx, func() {
+		stop()
+		cancel(nil)
+		watcher.Wait()
 	}
 }
 
@@ -79,19 +106,9 @@ func (d *DataPlane) flushUsage(ctx context.Context) (last error) {
 	return nil
 }
 
-// cancelWithoutProgress cancels ctx once neither usage nor quota counts have been delivered for deliveryPatience.
-func (d *DataPlane) cancelWithoutProgress(ctx context.Context, cancel context.CancelCauseFunc) {
-	var last [2]uint64
-	progressed := time.Now()
-	for retry.Sleep(ctx, deliveryPause) {
-		if now := [2]uint64{d.undeliveredRequests(), d.leases.Confirmed()}; now != last {
-			last = now
-			progressed = time.Now()
-		}
-		if time.Since(progressed) >= deliveryPatience {
-			cancel(errNoProgress)
-		}
-	}
+// deliveryProgress changes whenever usage or quota counts are delivered.
+func (d *DataPlane) deliveryProgress() [2]uint64 {
+	return [2]uint64{d.undeliveredRequests(), d.leases.Confirmed()}
 }
 
 func (d *DataPlane) undeliveredRequests() uint64 {

@@ -57,16 +57,48 @@ func TestStoppingPodDeliversItsUsage(t *testing.T) {
 	})
 }
 
+func TestStoppingPodWaitsForTheControlPlaneToReturn(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0)
+	addPayingCustomer(c, 1000)
+	n := c.addNode(shutdownTimeout, "1h")
+	c.control.stop()
+	n.callAs("alice", 200, 200, 200)
+	n.signal(syscall.SIGTERM)
+	time.Sleep(8 * time.Second) // a control plane that is slow to return
+	c.startControlFrom("")
+	n.awaitExit(waitTimeout)
+
+	c.addNode()
+	awaitUsage(c, "alice:3")
+	awaitQuotas(c, "alice", "997/1000")
+}
+
+func TestPodWithNothingToDeliverStopsWithoutAControlPlane(t *testing.T) {
+	t.Parallel()
+	for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGKILL} {
+		c := newCluster(t, 0)
+		addPayingCustomer(c, 1000)
+		n := c.addNode(shutdownTimeout, "1h")
+		n.callAs("alice", 200)
+		awaitUsage(c, "alice:1")
+		awaitQuotas(c, "alice", "999/1000")
+		c.control.signal(signal)
+		n.stop()
+		c.control.kill()
+	}
+}
+
 func TestStoppingPodLogsWhatItCouldNotDeliver(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 0)
 	addPayingCustomer(c, 1000)
-	n := c.addNode()
+	n := c.addNode(shutdownTimeout, "2s")
 	c.control.signal(syscall.SIGSTOP)
 	defer c.control.signal(syscall.SIGCONT)
 	n.callAs("alice", 200, 200, 200)
 	n.stop()
-	expectAllWords(t, n.proc.Output(), "could not deliver all usage", "requests=3", "quota_counters=1")
+	expectAllWords(t, n.proc.Output(), "could not deliver all usage", "requests=3", "quota_counters=1", "the grace period has ended")
 }
 
 func TestPodFromAPeerRefillsNoQuota(t *testing.T) {
