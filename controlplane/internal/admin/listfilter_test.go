@@ -85,8 +85,13 @@ func TestEveryListObeysOrRefusesEveryFilter(t *testing.T) {
 		all := g.listAll(g.root, path+"?sort_desc=1&apikey=k")
 		for _, row := range all {
 			for _, field := range slices.Sorted(maps.Keys(row)) {
-				if checkFilter(g, path, all, field, row[field]) {
+				if checkFilter(g, path, all, field, field, row[field]) {
 					obeyed[pattern+"?"+field] = true
+				}
+
+				_, isReference := row[field].(schema.Object)
+				if isReference && obeyed[pattern+"?"+field] && !checkFilter(g, path, all, field+"_id", field, row[field]) {
+					t.Errorf("%s filters by %s, but not by %[2]s_id", pattern, field)
 				}
 			}
 		}
@@ -102,8 +107,19 @@ func TestEveryListObeysOrRefusesEveryFilter(t *testing.T) {
 	}
 }
 
-// checkFilter reports whether a list filters by a field.
-func checkFilter(g *tenants, path string, all []schema.Object, field string, value any) bool {
+func TestEveryReadIgnoresACacheBuster(t *testing.T) {
+	g, id := newListFixture(t)
+	for pattern := range g.api.Areas() {
+		path := pathParameter.ReplaceAllString(pattern, id)
+		want := g.send("GET", path, g.root, "").Code
+		if got := g.send("GET", path+"?_=1700000000000", g.root, ""); got.Code != want {
+			t.Errorf("GET %s with a cache buster = %d %s, want %d", pattern, got.Code, got.Body, want)
+		}
+	}
+}
+
+// checkFilter reports whether a parameter filters a list by a field.
+func checkFilter(g *tenants, path string, all []schema.Object, parameter, field string, value any) bool {
 	g.Helper()
 	textOf := func(v any) string {
 		switch v := v.(type) {
@@ -118,7 +134,7 @@ func checkFilter(g *tenants, path string, all []schema.Object, field string, val
 		return false
 	}
 
-	filtered := path + "?" + field + "=" + url.QueryEscape(textOf(value))
+	filtered := path + "?" + parameter + "=" + url.QueryEscape(textOf(value))
 	if g.send("GET", filtered, g.root, "").Code == 400 {
 		return false
 	}
@@ -135,23 +151,26 @@ func TestListFiltersCombine(t *testing.T) {
 	g.wantStatus(201, g.root, `POST /consumers/c2/key-auth {"key_hash":"`+hash+`"}`)
 
 	for path, want := range map[string]int{
-		"/key-auths?key=hashed":                     1,
-		"/key-auths?key=none":                       0,
-		"/key-auths?key=other":                      0, // it is in another workspace
-		"/pay/key-auths?consumer=" + id:             0,
-		"/key-auths?key=k1&tags=t1":                 1,
-		"/key-auths?key=k1&tags=t2":                 0,
-		"/key-auths?key=k1&consumer=c1":             0,
-		"/key-auths?consumer.username=c&tags=t0/t1": 2,
-		"/key-auths?consumer=nobody":                0,
-		"/key-auths?id=" + strings.ToUpper(id):      1,
-		"/consumers/c1/key-auth?key=k1":             0,
-		"/consumers?username=c1&custom_id=id2":      0,
-		"/routes?service.id=" + id + "&search=r":    3,
-		"/plugins?name=jw":                          0,
-		"/plugins?name=jwt&sort_by=instance_name":   3,
-		"/consumer_groups/g/consumers?username=c":   0,
-		"/consumer_groups/g/consumers?username=c1":  1,
+		"/key-auths?key=hashed":                      1,
+		"/key-auths?key=none":                        0,
+		"/key-auths?key=other":                       0, // it is in another workspace
+		"/pay/key-auths?consumer=" + id:              0,
+		"/key-auths?key=k1&tags=t1":                  1,
+		"/key-auths?key=k1&tags=t2":                  0,
+		"/key-auths?key=k1&consumer=c1":              0,
+		"/key-auths?consumer.username=c&tags=t0/t1":  2,
+		"/key-auths?consumer=nobody":                 0,
+		"/key-auths?id=" + strings.ToUpper(id):       1,
+		"/consumers/c1/key-auth?key=k1":              0,
+		"/consumers?username=c1&custom_id=id2":       0,
+		"/routes?service.id=" + id + "&search=r":     3,
+		"/routes?_=1&service_id=" + id + "&search=r": 3,
+		"/services/s1/routes?service_id=" + id:       0,
+		"/consumers?custom_id=id2&_=1":               1,
+		"/plugins?name=jw":                           0,
+		"/plugins?name=jwt&sort_by=instance_name":    3,
+		"/consumer_groups/g/consumers?username=c":    0,
+		"/consumer_groups/g/consumers?username=c1":   1,
 	} {
 		if got := g.listAll(g.root, path); len(got) != want {
 			t.Errorf("GET %s has %d rows, want %d", path, len(got), want)
@@ -160,7 +179,9 @@ func TestListFiltersCombine(t *testing.T) {
 
 	g.wantStatus(400, g.root, "GET /services?port=x", "GET /services?enabled=maybe", "GET /routes?service.id=s1", "GET /routes?paths=/1",
 		"GET /routes?service=s1&service.name=s2", "GET /basic-auths?password=p", "GET /consumers?tags=a&tags=b")
-	g.wantStatus(400, g.root, "GET /key-auths?consumer_id=x").wantBody("this list filters by consumer, ")
+	g.wantStatus(400, g.root, "GET /routes?service_id=s1", "GET /routes?service=s1&service_id="+id, "GET /routes?a_=1", "GET /routes?name_id=r1",
+		"DELETE /key-auths/k1?consumer_id="+id)
+	g.wantStatus(400, g.root, "GET /key-auths?route_id="+id).wantBody("this list filters by consumer, ")
 
 	// The field wins over the credential of a gateway in front.
 	app := `{"credential":{"id":"` + id + `"},"expires_in":0}`

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -45,12 +46,13 @@ func FieldFilters(kinds *entity.Kinds, def *entity.Def, own ...string) map[strin
 func (c *Call) parseFieldFilters(query url.Values, filters map[string]*schema.Field) (map[string]any, error) {
 	equal := map[string]any{}
 	for _, name := range c.filters {
-		f := filters[name]
+		filter := filterOf(name, slices.Collect(maps.Keys(filters)))
+		f := filters[filter]
 		if equal[f.Name] != nil {
 			return nil, NewError(http.StatusBadRequest, name+": another parameter also filters by "+f.Name)
 		}
 
-		value, err := c.parseFilterValue(name, f, query.Get(name))
+		value, err := c.parseFilterValue(filter, f, query.Get(name))
 		if err != nil {
 			return nil, err
 		}

@@ -103,7 +103,10 @@ func (c *Call) isBulkWrite(e *Endpoint) bool {
 
 // isFieldFilter reports whether a parameter filters the list of some kind, so that a DELETE's author may take it for a condition.
 func (c *Call) isFieldFilter(name string) bool {
-	return slices.ContainsFunc(c.Kinds().All(), func(def *entity.Def) bool { return FieldFilters(c.Kinds(), def)[name] != nil })
+	return slices.ContainsFunc(c.Kinds().All(), func(def *entity.Def) bool {
+		filters := slices.Collect(maps.Keys(FieldFilters(c.Kinds(), def)))
+		return slices.Contains(filters, filterOf(name, filters))
+	})
 }
 
 func (c *Call) setFlag(name string, values []string) error {

@@ -24,7 +24,7 @@ func (c *Call) parseListQuery(filters, others []string) (url.Values, error) {
 
 	c.filters = nil
 	for _, name := range slices.Sorted(maps.Keys(query)) {
-		isFilter := slices.Contains(filters, name)
+		isFilter := slices.Contains(filters, filterOf(name, filters))
 		isKnown := slices.Contains(others, name) || slices.Contains(kongListParameters, name) || slices.Contains(proxyCredentials, name)
 		switch {
 		case !isFilter && !isKnown:
@@ -42,6 +42,28 @@ func (c *Call) parseListQuery(filters, others []string) (url.Values, error) {
 		return nil, invalidTagsError("cannot be used with tags[]")
 	}
 	return query, nil
+}
+
+// filterOf returns the filter that a parameter stands for. For example, Konga's route_id stands for route.id, unless
+// route_id is itself among the filters.
+func filterOf(name string, filters []string) string {
+	reference, isID := strings.CutSuffix(name, "_id")
+	if isID && !slices.Contains(filters, name) {
+		return reference + ".id"
+	}
+	return name
+}
+
+// withoutCacheBuster returns a read without the query parameter "_", which jQuery adds to bypass the browser's cache.
+func withoutCacheBuster(r *http.Request) *http.Request {
+	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if !isRead || !strings.Contains(r.URL.RawQuery, "_=") {
+		return r
+	}
+	arguments := slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), func(a string) bool { return strings.HasPrefix(a, "_=") })
+	r = r.Clone(r.Context())
+	r.URL.RawQuery = strings.Join(arguments, "&")
+	return r
 }
 
 func unknownParameterError(name string, filters []string) error {
@@ -62,7 +84,7 @@ func (c *Call) RowFilter(fields []string, others ...string) (func(row schema.Obj
 
 	return func(row schema.Object) bool {
 		for _, name := range c.filters {
-			if v := schema.Get(row, name); v == nil || fmt.Sprint(v) != query.Get(name) {
+			if v := schema.Get(row, filterOf(name, fields)); v == nil || fmt.Sprint(v) != query.Get(name) {
 				return false
 			}
 		}

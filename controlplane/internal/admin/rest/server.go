@@ -180,6 +180,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t *Router, who
 		return s.errorResponse(r, err)
 	}
 
+	c.Request = withoutCacheBuster(c.Request)
 	if err := c.parseWait(); err != nil {
 		return s.errorResponse(r, err)
 	}
