@@ -27,6 +27,8 @@ const (
 	maxWaiting = 300
 	// maxLosses bounds the routes and server names that have lost their requests in a report.
 	maxLosses = 100
+	// maxCookieMisses bounds the caches without hits in a report.
+	maxCookieMisses = 32
 	// resendInterval is the number of heartbeats after which an unchanged report is sent again.
 	resendInterval = 6
 )
@@ -54,6 +56,8 @@ type statusReporter struct {
 	sharedRedis *sharedRedisWatch
 	// shortages returns the capacities that plugins have reached.
 	shortages func() []pluginhost.Shortage
+	// cookieMisses is pluginhost.Host.CookieMisses.
+	cookieMisses func(limit int) []string
 	// tls returns the state of the TLS settings.
 	tls func() []tlssource.Status
 	// countryFault is DataPlane.countryFault. It may be nil.
@@ -87,6 +91,9 @@ func (r *statusReporter) report(force bool) []byte {
 	}
 	if shortages := r.shortages(); len(shortages) > 0 {
 		fields["shortages"] = shortages
+	}
+	if caches := r.cookieMisses(maxCookieMisses); len(caches) > 0 {
+		fields["cookie_misses"] = caches
 	}
 	if r.draining != nil && r.draining() {
 		fields["draining"] = true

@@ -165,3 +165,28 @@ func TestCacheStoresWasmOutput(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusNamesTheCacheThatCookiesKeepFromHits(t *testing.T) {
+	t.Parallel()
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/plain")
+		_, _ = io.WriteString(w, strings.Repeat("the same page\n", 10_000))
+	}))
+	defer site.Close()
+	c := newCluster(t, 1)
+	c.addService("site", site.URL, "/")
+	c.must("POST", "/routes/site/plugins", object{"name": "proxy-cache", "config": object{"strategy": "memory"}}, 201, waitForAll)
+
+	visitUntil := func(reported bool) {
+		for id := range 100 {
+			c.nodes[0].get("/", headers{"Cookie", fmt.Sprint("_ga=", id)})
+		}
+		awaitEqual(t, "the link to the recipe", reported, func() any {
+			return strings.Contains(c.cli().must("status"), "#a-site-that-ignores-its-cookies")
+		})
+	}
+	visitUntil(true)
+	removeCookies := object{"remove": object{"headers": []string{"Cookie"}}}
+	c.must("POST", "/routes/site/plugins", object{"name": "request-transformer", "config": removeCookies}, 201, waitForAll)
+	visitUntil(false)
+}

@@ -2,6 +2,7 @@ package proxycache
 
 import (
 	"errors"
+	"hash/maphash"
 	"io"
 	"slices"
 	"time"
@@ -16,6 +17,8 @@ type bodyRecorder struct {
 	// body's capacity is charged to the memory budget.
 	body   []byte
 	client stopwatch
+	// digest, unless nil, gets the whole body, even one that is not stored.
+	digest *maphash.Hash
 	// length is the Content-Length, or -1. limit is the largest body that may be stored.
 	length, limit int64
 	// ended is set once the whole body has been read.
@@ -45,6 +48,10 @@ func (r *bodyRecorder) Ready() bool {
 
 func (r *bodyRecorder) add(chunk []byte, last bool) {
 	r.ended = last
+	if r.digest != nil {
+		_, _ = r.digest.Write(chunk) // never fails
+	}
+
 	size := int64(len(r.body) + len(chunk))
 	tooLarge := max(size, r.length) > r.limit
 	hasTrailers := last && r.x.Response.Trailer.Len() > 0
@@ -119,8 +126,8 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 	}
 
 	storable := w.entry != nil && p.checkStorable(x, w)
-	if storable && w.flight != nil {
-		w.flight.public.Store(w.entry.public)
+	if w.entry != nil {
+		p.announceAudience(x, w, storable)
 	}
 
 	switch {
@@ -222,6 +229,7 @@ func (p *plugin) log(x *pdk.Exchange) {
 	slot := x.Slot(p.slot)
 	if w, ok := (*slot).(*requestState); ok {
 		p.finishCapture(x, w, false)
+		p.countCopy(x, w)
 		*w = requestState{}
 		*slot = nil
 		statePool.Put(w)

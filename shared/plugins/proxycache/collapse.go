@@ -1,6 +1,7 @@
 package proxycache
 
 import (
+	"encoding/binary"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,8 +12,8 @@ import (
 const (
 	// collapseTimeout is the longest that a request waits for another request's response.
 	collapseTimeout = 5 * time.Second
-	// otherUserTimeout is how long after a flight's start requests with other credentials wait for it, unless its
-	// response is known to be public.
+	// otherUserTimeout is how long after a flight's start requests with other credentials wait for it, unless they are
+	// visitors or its response is known to be public.
 	otherUserTimeout = 100 * time.Millisecond
 	// slowClientTimeout limits how long collapsed requests wait because the client of the leading
 	// request reads its response slowly.
@@ -24,7 +25,20 @@ const (
 	maxHitForPassKeys = 4096
 	// maxPublicKeys limits the number of keys that are remembered as public. Others wait only for otherUserTimeout.
 	maxPublicKeys = 4096
+	// markSlots limits the number of keys that are marked as personal. A lost mark costs one wait for a flight.
+	markSlots = 1 << 14
 )
+
+// anyUser and anyVisitor return the keys of the flights that different users share, in case the response is public.
+// Visitors have their own, so that the responses for other users do not decide whether they wait.
+func (l *lookup) anyUser() key    { return l.shared.id.flipped(1) }
+func (l *lookup) anyVisitor() key { return l.shared.id.flipped(2) }
+
+func (k *key) flipped(bits byte) key {
+	other := *k
+	other[0] ^= bits
+	return other
+}
 
 // flightGroup implements request collapsing (single flight): of several concurrent misses for the same key,
 // only one goes to the upstream. It is safe for concurrent use.
@@ -34,6 +48,9 @@ type flightGroup struct {
 	hitForPass map[key]time.Time
 	// public has the keys whose last flight was shared and got a public response. It outlasts their entries.
 	public map[key]bool
+	// marks is a direct-mapped set of the keys at which a visitor has got a personal response since the last public one.
+	// Each such response renews its mark, so a busy key stays marked however many others there are.
+	marks [markSlots]uint64
 }
 
 // flight is an upstream request in progress. done is closed once its response is stored or found to be
@@ -46,6 +63,9 @@ type flight struct {
 	started time.Time
 	// public is set once the response is known or expected to be public.
 	public atomic.Bool
+	// personal is closed once the response's headers show that it is only for the leader's user.
+	personal         chan struct{}
+	announcePersonal sync.Once
 	// shared is set once another request has joined. The group's lock guards it.
 	shared bool
 	// abandoned is valid once done is closed. It means that the flight's client reads too slowly.
@@ -72,7 +92,7 @@ func (f *flightGroup) join(k *key, leader key) (own, other *flight) {
 		other.shared = true
 		return nil, other
 	}
-	own = &flight{key: *k, done: make(chan struct{}), leader: leader, started: time.Now()}
+	own = &flight{key: *k, done: make(chan struct{}), personal: make(chan struct{}), leader: leader, started: time.Now()}
 	own.public.Store(f.public[*k])
 	f.active[*k] = own
 	return own, nil
@@ -110,6 +130,54 @@ func (f *flightGroup) rememberIfPublicLocked(own *flight) {
 	f.public[own.key] = true
 }
 
+// slotOfLocked returns the place of a key's mark, and the value that it has there.
+func (f *flightGroup) slotOfLocked(k *key) (slot *uint64, mark uint64) {
+	return &f.marks[binary.LittleEndian.Uint64(k[:])%markSlots], binary.LittleEndian.Uint64(k[8:]) | 1
+}
+
+func (f *flightGroup) mark(k key) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	slot, mark := f.slotOfLocked(&k)
+	*slot = mark
+}
+
+// unmark makes visitors share a key's flights again.
+func (f *flightGroup) unmark(k key) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if slot, mark := f.slotOfLocked(&k); *slot == mark {
+		*slot = 0
+		delete(f.hitForPass, k)
+	}
+}
+
+func (f *flightGroup) isMarked(k key) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	slot, mark := f.slotOfLocked(&k)
+	return *slot == mark
+}
+
+// announceAudience tells waiting and later requests whether they can share a captured response.
+func (p *plugin) announceAudience(x *pdk.Exchange, w *requestState, storable bool) {
+	public := storable && w.entry.public
+	failed := w.entry.status >= 500 || x.Source != pdk.SourceUpstream // that says nothing about the page
+	switch {
+	case public && !w.entry.variesByCookie():
+		p.flights.unmark(w.lookup.anyVisitor())
+	case w.lookup.visitor && !failed:
+		p.flights.mark(w.lookup.anyVisitor())
+	}
+
+	if own := w.flight; own != nil && storable {
+		own.public.Store(public)
+		if !public {
+			own.announcePersonal.Do(func() { close(own.personal) })
+		}
+	}
+}
+
 // abandon wakes the requests that wait for a flight without waiting for its response. The response is
 // still stored when it is complete.
 func (f *flightGroup) abandon(own *flight) {
@@ -122,14 +190,21 @@ func (f *flightGroup) abandon(own *flight) {
 	}
 }
 
-// wait blocks until the flight ends or the deadline passes, and reports whether the flight was
-// abandoned.
-func (f *flight) wait(until time.Time) (abandoned bool) {
+// wait blocks until the flight ends, turns out to be for another user, or the deadline passes. It reports whether the
+// flight was abandoned.
+func (f *flight) wait(user key, until time.Time) (abandoned bool) {
+	var forAnother <-chan struct{}
+	if user != f.leader {
+		forAnother = f.personal
+	}
+
 	timer := time.NewTimer(time.Until(until))
 	defer timer.Stop()
 	select {
 	case <-f.done:
 		return f.abandoned
+	case <-forAnother:
+		return false
 	case <-timer.C:
 		return false
 	}
@@ -161,13 +236,19 @@ func (s *stopwatch) stop() {
 // awaitConcurrentRequest makes a cache miss wait for a concurrent request for the same resource. It returns the entry
 // that the other request stored, or the flight that this request now leads, or neither.
 //
-// Requests with any credentials first share one flight, because the response may be public. If that does not serve them,
+// Requests with different credentials first share one flight, because the response may be public. If that does not serve them,
 // those with equal credentials share one. Anonymous requests have their own.
+//
+// Most cookies, such as those of analytics, do not change a page. So visitors expect a public response, unless the key is marked.
 func (p *plugin) awaitConcurrentRequest(x *pdk.Exchange, l *lookup, url key, d *directives, stale *entry) (*entry, *flight) {
-	anyCredentials := l.shared.id
-	anyCredentials[0] ^= 1
-	ids := []key{anyCredentials, l.own().id}
+	ids := []key{l.anyUser(), l.own().id}
+	expectsPublic := stale != nil && stale.public
 	knownPersonal := stale != nil && !stale.public
+	if l.visitor {
+		ids[0] = l.anyVisitor()
+		expectsPublic = true
+		knownPersonal = p.flights.isMarked(ids[0])
+	}
 	if !l.isPersonal() || knownPersonal {
 		ids = ids[1:]
 	}
@@ -175,7 +256,7 @@ func (p *plugin) awaitConcurrentRequest(x *pdk.Exchange, l *lookup, url key, d *
 	until := time.Now().Add(collapseTimeout)
 	for _, id := range ids {
 		x.ReleaseTemporary()
-		own, other := p.flights.await(&id, l.personal, stale != nil && stale.public, until)
+		own, other := p.flights.await(&id, l.personal, expectsPublic, until)
 		if own != nil {
 			return nil, own
 		}
@@ -196,7 +277,7 @@ func (p *plugin) awaitConcurrentRequest(x *pdk.Exchange, l *lookup, url key, d *
 }
 
 // await is like join, but also waits for the other flight. user is the request's personal ID, and public is set if
-// the last response was public.
+// it expects a public response.
 func (f *flightGroup) await(k *key, user key, public bool, until time.Time) (own, other *flight) {
 	// If the leader's client is slow, one waiter becomes the new leader. If that one is slow too, all
 	// go to the upstream.
@@ -208,9 +289,9 @@ func (f *flightGroup) await(k *key, user key, public bool, until time.Time) (own
 
 		var abandoned bool
 		if other.leader != user && !public {
-			abandoned = other.waitIfPublic(until)
+			abandoned = other.waitIfPublic(user, until)
 		} else {
-			abandoned = other.wait(until)
+			abandoned = other.wait(user, until)
 		}
 		if !abandoned {
 			break
@@ -220,10 +301,10 @@ func (f *flightGroup) await(k *key, user key, public bool, until time.Time) (own
 }
 
 // waitIfPublic is like wait, but gives up early unless the response turns out to be public.
-func (f *flight) waitIfPublic(until time.Time) (abandoned bool) {
-	abandoned = f.wait(f.started.Add(otherUserTimeout))
+func (f *flight) waitIfPublic(user key, until time.Time) (abandoned bool) {
+	abandoned = f.wait(user, f.started.Add(otherUserTimeout))
 	if abandoned || !f.public.Load() {
 		return abandoned
 	}
-	return f.wait(until)
+	return f.wait(user, until)
 }

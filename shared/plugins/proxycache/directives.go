@@ -109,6 +109,9 @@ func (d *directives) set(name, value string, hasValue bool) {
 	}
 }
 
+// isPublic reports whether a response is meant for all users. s-maxage=0 says that shared caches must not reuse it.
+func (d *directives) isPublic() bool { return d.public || d.sharedMaxAge > 0 }
+
 // seconds parses a delta-seconds value. An invalid value is treated as 0, the conservative choice.
 func seconds(s string) (n int64) {
 	for _, c := range []byte(s) {

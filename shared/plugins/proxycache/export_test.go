@@ -45,8 +45,11 @@ func (m Memory) Used() (bytes int64, entries, links int) {
 	for i := range m.m.shards {
 		s := &m.m.shards[i]
 		entries += len(s.entries)
-		for e := s.head.older; e != &s.head; e = e.older {
-			links++
+		for t := range s.lists {
+			head := &s.lists[t].head
+			for e := head.older; e != head; e = e.older {
+				links++
+			}
 		}
 	}
 	return m.m.used.Load(), entries, links

@@ -24,6 +24,8 @@ type lookup struct {
 	personal key
 	// body is the digest of the request's body, or zero if it has none. It is part of both IDs.
 	body key
+	// visitor is set if the request has unverified cookies, and no other credential or identity.
+	visitor bool
 }
 
 func (l *lookup) isPersonal() bool { return l.personal != key{} }
@@ -39,7 +41,8 @@ func (l *lookup) own() cacheAddress {
 func (l *lookup) at(id key) cacheAddress {
 	a := l.shared
 	a.id = id
-	a.separate = a.separate || id != l.shared.id
+	a.personal = id != l.shared.id
+	a.separate = a.separate || a.personal
 	return a
 }
 
@@ -68,6 +71,15 @@ func appendCredentials(list []pdk.Field, x *pdk.Exchange) []pdk.Field {
 	}
 	return list
 }
+
+// hasOnlyCookies reports whether nothing but cookies, if any, tells who sent a request with these credentials.
+func hasOnlyCookies(x *pdk.Exchange, credentials []pdk.Field) bool {
+	hasOther := slices.ContainsFunc(credentials, func(f pdk.Field) bool { return !pdk.EqualFold(f.Name, "Cookie") })
+	return !hasOther && !isIdentified(x)
+}
+
+// isIdentified reports whether a plugin has said who the caller is.
+func isIdentified(x *pdk.Exchange) bool { return x.CallerKey() != "" && !x.CallerAnonymous() }
 
 // personalID returns the ID of a request's personal address, or zero if all its credentials are verified.
 func personalID(x *pdk.Exchange, shared *key, credentials []pdk.Field) key {

@@ -77,7 +77,8 @@ func testGeneratedRequests(t *testing.T, store string) {
 				q.Body = pick(r, "a", "b")
 				q.Chunked = r.IntN(2) == 0
 			}
-			control := pick(r, "", "", "", "", "", "", "must-revalidate", "s-maxage=9", "private", "no-store", "public, no-store", "PUBLIC") +
+			control := pick(r, "", "", "", "", "", "", "", "", "", "", "must-revalidate", "s-maxage=9", "s-maxage=0", "s-maxage=x",
+				"private", "private, s-maxage=9", "no-store", "public, no-store", "PUBLIC") +
 				pick(r, ", max-age=3", ", max-age=3, stale-if-error=60", ", max-age=3, stale-while-revalidate=5", ", no-cache")
 			own := origin{request: fmt.Sprint(q.Method, q.Path, " ", q.Body), control: control, user: user}
 			origins = append(origins, own)
@@ -109,7 +110,7 @@ func testGeneratedRequests(t *testing.T, store string) {
 				t.Fatalf("%s: %+v got the response to %+v", config, own, from)
 			case from.user == user:
 				personal++
-			case strings.Contains(from.control, "PUBLIC"):
+			case strings.Contains(from.control, "PUBLIC"), strings.Contains(from.control, "s-maxage=9"):
 				shared++
 			default:
 				t.Fatalf("%s: %q got the response for %q, with %q", config, users[user], users[from.user], from.control)
@@ -127,6 +128,9 @@ func testEveryPairOfUsers(t *testing.T, store string) {
 	for n, c := range []struct{ config, control string }{
 		{"", ""},
 		{"", "public"},
+		{"", "s-maxage=60"},
+		{"", "s-maxage=0"},
+		{`,"cache_control":true`, "max-age=60, must-revalidate"},
 		{`,"cache_control":true`, "s-maxage=60"},
 		{`,"cache_control":true`, "public, max-age=60"},
 	} {
@@ -139,7 +143,7 @@ func testEveryPairOfUsers(t *testing.T, store string) {
 					got += p.DoWith(q, upstreamWith(strconv.Itoa(i), "Cache-Control", c.control)).Body
 				}
 				want := "0101"
-				if strings.Contains(c.control, "public") {
+				if strings.Contains(c.control, "public") || c.control == "s-maxage=60" {
 					want = "0000"
 				}
 				if got != want {
@@ -187,6 +191,7 @@ func TestResponseThatSetsACookie(t *testing.T) {
 		{name: "an emptied cookie", header: []string{"Cookie", "s="}, want: "Bypass"},
 		{name: "a key that many share", header: []string{"X-Api-Key", "app"}, want: "Bypass"},
 		{name: "public for a visitor", control: "public", header: []string{"Cookie", "consent=yes"}, want: "Hit"},
+		{name: "for shared caches", control: "s-maxage=60", want: "Hit"},
 		{name: "with a lifetime", config: `,"cache_control":true`, control: "max-age=60", want: "Hit"},
 	} {
 		p := buildAdvanced(t, `"strategy":"memory"`+c.config)
@@ -268,15 +273,19 @@ func TestRequestBodies(t *testing.T) {
 // Four users send five requests each at once, and again once the entries have expired.
 func TestMissesOfUsersCollapse(t *testing.T) {
 	for _, c := range []struct {
-		control string
-		latency time.Duration
-		want    []int64
+		header, control string
+		latency         time.Duration
+		want            []int64
 	}{
-		{"public", 70 * time.Millisecond, []int64{1, 1}},
-		{"public", time.Second, []int64{4, 1}},
-		{"", 70 * time.Millisecond, []int64{4, 4}},
-		{"", time.Second, []int64{4, 4}},
-		{"private", time.Second, []int64{20, 20}},
+		{"Authorization", "public", 70 * time.Millisecond, []int64{1, 1}},
+		{"Authorization", "public", time.Second, []int64{4, 1}},
+		{"Authorization", "", 70 * time.Millisecond, []int64{4, 4}},
+		{"Authorization", "", time.Second, []int64{4, 4}},
+		{"Authorization", "private", time.Second, []int64{20, 20}},
+		{"Cookie", "public", time.Second, []int64{1, 1}},
+		{"Cookie", "", 70 * time.Millisecond, []int64{4, 4}},
+		{"Cookie", "", time.Second, []int64{4, 4}},
+		{"Cookie", "private", time.Second, []int64{20, 20}},
 	} {
 		control := c.control
 		synctest.Test(t, func(t *testing.T) {
@@ -288,7 +297,7 @@ func TestMissesOfUsersCollapse(t *testing.T) {
 				for i := range 20 {
 					cookie := fmt.Sprint("s=", i%4)
 					work.Go(func() {
-						r := p.DoWith(pdktest.Request{Header: headerPairs("Cookie", cookie), At: time.Now()}, func(x *pdk.Exchange) pdktest.Response {
+						r := p.DoWith(pdktest.Request{Header: headerPairs(c.header, cookie), At: time.Now()}, func(x *pdk.Exchange) pdktest.Response {
 							calls.Add(1)
 							time.Sleep(c.latency)
 							x.UpstreamFirst = time.Now()
@@ -304,7 +313,7 @@ func TestMissesOfUsersCollapse(t *testing.T) {
 				time.Sleep(4 * time.Second)
 			}
 			if !slices.Equal(got, c.want) {
-				t.Errorf("%q after %v: got %v upstream calls, want %v", control, c.latency, got, c.want)
+				t.Errorf("%s, %q after %v: got %v upstream calls, want %v", c.header, control, c.latency, got, c.want)
 			}
 		})
 	}
@@ -321,13 +330,13 @@ func TestUserWaitsForAnotherOnlyIfTheResponseIsPublic(t *testing.T) {
 		{name: "later", after: time.Second},
 		{name: "after a personal response", earlier: "max-age=1", after: time.Second},
 		{name: "after a public response", earlier: "public", control: "public", want: 3 * time.Second},
-		{name: "personal headers", slowBody: true, want: 100 * time.Millisecond},
+		{name: "personal headers", slowBody: true},
 		{name: "public headers", control: "public", slowBody: true, want: 3 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := build(t, `{"strategy":"memory","cache_ttl":5,"storage_ttl":60}`)
 			from := func(user string) pdktest.Request {
-				return pdktest.Request{Header: headerPairs("Cookie", "s="+user), At: time.Now()}
+				return pdktest.Request{Header: headerPairs("Authorization", user), At: time.Now()}
 			}
 			if c.earlier != "" {
 				p.DoWith(from("carol"), upstreamWith("c", "Cache-Control", c.earlier))
@@ -373,8 +382,8 @@ func (slowBody) Read([]byte) (int, error) {
 	return 1, io.EOF
 }
 
-// Release 0.11.0 stores any user's response under the field of an anonymous request, with the suffix ":2".
-func TestEntryOfTheLastReleaseIsPurgedButNotServed(t *testing.T) {
+// Release 0.11.0 stored any user's response under the field of an anonymous request, with the suffix ":2".
+func TestEntryOfAnOldReleaseIsPurgedButNotServed(t *testing.T) {
 	testkit.Integration(t)
 	server := redistest.Start(t)
 	p := buildAdvanced(t, `"strategy":"redis","redis":`+server.Config())
@@ -400,7 +409,7 @@ func testEveryUsersEntryIsDropped(t *testing.T, store string) {
 	visit := func(want string) {
 		t.Helper()
 		for _, user := range users {
-			r := p.DoWith(pdktest.Request{Header: headerPairs(user...), At: time.Now()}, upstreamWith("a", "Cache-Control", "s-maxage=60"))
+			r := p.DoWith(pdktest.Request{Header: headerPairs(user...), At: time.Now()}, upstreamWith("a", "Cache-Control", "max-age=60, must-revalidate"))
 			key = r.Get("X-Cache-Key")
 			if got := r.Get("X-Cache-Status"); got != want {
 				t.Errorf("%q got %s, want %s", user, got, want)

@@ -62,15 +62,32 @@ type entry struct {
 	lastUse uint64
 }
 
-// memory is a node's LRU store for the responses of all configs, limited in bytes. It is safe for
-// concurrent use.
+// tier is a class of entries with an LRU order of its own.
+type tier int
+
+const (
+	sharedTier tier = iota
+	personalTier
+	tiers
+)
+
+func (e *entry) tier() tier {
+	if e.personal {
+		return personalTier
+	}
+	return sharedTier
+}
+
+// memory is a node's LRU store for the responses of all configs, limited in bytes. Shared entries are kept as if there
+// were no personal ones, which get the remaining room. It is safe for concurrent use.
 type memory struct {
 	limit int64
 	// ceiling is the current size limit in bytes. It equals limit, except under memory pressure, when
 	// it is lower.
 	ceiling atomic.Int64
-	used    atomic.Int64
-	swept   atomic.Int64
+	// used is the size of all entries in bytes, and usedByShared that of the shared ones.
+	used, usedByShared atomic.Int64
+	swept              atomic.Int64
 	// clock orders the uses of entries across shards. Only a save advances it, so that hits do not contend for it.
 	clock  atomic.Uint64
 	shards [shards]shard
@@ -79,13 +96,19 @@ type memory struct {
 	urls    urlIndex
 	writes  writeCounters
 	history eviction.History
+	pages   recentPages
 }
 
-// shard is a map of entries and a circular LRU list of them, with head as its sentinel.
+// shard is a map of entries, each of which is also in the list of its tier.
 type shard struct {
 	mu      sync.Mutex
 	entries map[key]*entry
-	head    entry
+	lists   [tiers]lruList
+}
+
+// lruList is a circular list of entries, with head as its sentinel.
+type lruList struct {
+	head entry
 	// oldestUse is the lastUse of the oldest entry, or 0 if there is none. It is read without the lock.
 	oldestUse atomic.Uint64
 }
@@ -96,8 +119,11 @@ func newMemory(limit int64) *memory {
 	for i := range m.shards {
 		s := &m.shards[i]
 		s.entries = map[key]*entry{}
-		s.head.newer = &s.head
-		s.head.older = &s.head
+		for t := range s.lists {
+			head := &s.lists[t].head
+			head.newer = head
+			head.older = head
+		}
 	}
 	return m
 }
@@ -120,7 +146,7 @@ func (m *memory) load(x *pdk.Exchange, a cacheAddress, _ key) (*entry, error) {
 		return nil, nil
 	}
 	e.unlink()
-	s.pushLocked(e, m.clock.Load())
+	s.lists[e.tier()].pushLocked(e, m.clock.Load())
 	return e, nil
 }
 
@@ -142,8 +168,12 @@ func (m *memory) save(_ *pdk.Exchange, e *entry) error {
 	}
 
 	m.history.RecordLoad(binary.BigEndian.Uint64(e.id[:]))
-	s := m.shard(&e.key)
+	if e.personal && e.size > m.ceiling.Load()-m.usedByShared.Load() { // it would evict the other personal entries, and then itself
+		m.recordEviction(e)
+		return nil
+	}
 
+	s := m.shard(&e.key)
 	s.mu.Lock()
 	if old := s.entries[e.id]; old != nil {
 		e.chainVariants(old, m.maxEntryBytes())
@@ -152,8 +182,8 @@ func (m *memory) save(_ *pdk.Exchange, e *entry) error {
 
 	s.entries[e.id] = e
 	m.urls.add(e)
-	s.pushLocked(e, m.clock.Add(2)-1) // after all earlier hits, and before all later ones
-	m.used.Add(e.size)
+	s.lists[e.tier()].pushLocked(e, m.clock.Add(2)-1) // after all earlier hits, and before all later ones
+	m.addUsed(e, e.size)
 	s.mu.Unlock()
 
 	m.shrink()
@@ -177,27 +207,35 @@ func (m *memory) ShrinkCache(divisor int64) {
 	m.shrink()
 }
 
-// shrink evicts the least recently used entries of all shards until the store is within its limit.
+// shrink evicts entries until the store is within its limit.
 func (m *memory) shrink() {
-	for m.used.Load() > m.ceiling.Load() {
-		s := m.oldestShard()
+	m.shrinkTier(sharedTier, &m.usedByShared)
+	m.shrinkTier(personalTier, &m.used)
+}
+
+// shrinkTier evicts a tier's least recently used entries of all shards until used is within the limit.
+func (m *memory) shrinkTier(t tier, used *atomic.Int64) {
+	for used.Load() > m.ceiling.Load() {
+		s := m.oldestShard(t)
 		if s == nil {
 			return
 		}
 		s.mu.Lock()
-		stillFull := m.used.Load() > m.ceiling.Load()
-		if oldest := s.head.newer; stillFull && oldest != &s.head {
-			m.displaceLocked(s, oldest)
+		stillFull := used.Load() > m.ceiling.Load()
+		head := &s.lists[t].head
+		if oldest := head.newer; stillFull && oldest != head {
+			m.recordEviction(oldest)
+			m.dropLocked(s, oldest)
 		}
 		s.mu.Unlock()
 	}
 }
 
-// oldestShard returns the shard with the least recently used entry, or nil if all are empty.
-func (m *memory) oldestShard() (oldest *shard) {
+// oldestShard returns the shard with a tier's least recently used entry, or nil if the tier is empty.
+func (m *memory) oldestShard(t tier) (oldest *shard) {
 	earliest := uint64(math.MaxUint64)
 	for i := range m.shards {
-		use := m.shards[i].oldestUse.Load()
+		use := m.shards[i].lists[t].oldestUse.Load()
 		if use != 0 && use < earliest {
 			earliest = use
 			oldest = &m.shards[i]
@@ -206,10 +244,9 @@ func (m *memory) oldestShard() (oldest *shard) {
 	return oldest
 }
 
-// displaceLocked drops an entry for lack of room.
-func (m *memory) displaceLocked(s *shard, e *entry) {
+// recordEviction notes that there is no room for an entry.
+func (m *memory) recordEviction(e *entry) {
 	m.history.RecordEviction(binary.BigEndian.Uint64(e.id[:]), e.stored.Add(e.ttl).Unix())
-	m.dropLocked(s, e)
 }
 
 // CacheStats returns the statistics for the host.
@@ -287,24 +324,31 @@ func (m *memory) dropLocked(s *shard, e *entry) {
 	delete(s.entries, e.id)
 	m.urls.remove(e)
 	e.unlink()
-	s.publishOldestLocked()
-	m.used.Add(-e.size)
+	s.lists[e.tier()].publishOldestLocked()
+	m.addUsed(e, -e.size)
+}
+
+func (m *memory) addUsed(e *entry, size int64) {
+	m.used.Add(size)
+	if !e.personal {
+		m.usedByShared.Add(size)
+	}
 }
 
 // pushLocked inserts e as the most recently used entry. The list is circular, so head.older is the
 // newest entry and head.newer is the oldest.
-func (s *shard) pushLocked(e *entry, now uint64) {
+func (l *lruList) pushLocked(e *entry, now uint64) {
 	e.lastUse = now
-	e.newer = &s.head
-	e.older = s.head.older
+	e.newer = &l.head
+	e.older = l.head.older
 	e.older.newer = e
-	s.head.older = e
-	s.publishOldestLocked()
+	l.head.older = e
+	l.publishOldestLocked()
 }
 
-func (s *shard) publishOldestLocked() {
-	if use := s.head.newer.lastUse; use != s.oldestUse.Load() {
-		s.oldestUse.Store(use)
+func (l *lruList) publishOldestLocked() {
+	if use := l.head.newer.lastUse; use != l.oldestUse.Load() {
+		l.oldestUse.Store(use)
 	}
 }
 

@@ -1,6 +1,7 @@
 package proxycache
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -71,6 +72,82 @@ func TestMemoryOfPublicURLsIsBounded(t *testing.T) {
 	}
 	if got := len(flights.public); got == 0 || got > maxPublicKeys {
 		t.Errorf("got %d keys, want 1 to %d", got, maxPublicKeys)
+	}
+}
+
+func TestBusyKeyStaysMarkedAmongManyOthers(t *testing.T) {
+	flights := newFlightGroup()
+	busy := key(sha256.Sum256(nil))
+	var lost int
+	for i := range 10 * markSlots {
+		if i%100 == 0 {
+			if !flights.isMarked(busy) {
+				lost++
+			}
+			flights.mark(busy)
+		}
+		other := key(sha256.Sum256(fmt.Append(nil, i)))
+		if flights.isMarked(other) {
+			t.Fatalf("key %d is marked before its first response", i)
+		}
+		flights.mark(other)
+	}
+	if renewals := 10 * markSlots / 100; lost > renewals/50 {
+		t.Errorf("the mark was lost before %d of %d renewals, want at most 2%%", lost, renewals)
+	}
+}
+
+func TestRecentPagesAreBounded(t *testing.T) {
+	var pages recentPages
+	for page := range uint64(maxRecentPages + 1) {
+		pages.swap(page, pageVisit{})
+	}
+	if got := len(pages.visits); got > maxRecentPages {
+		t.Errorf("got %d pages, want at most %d", got, maxRecentPages)
+	}
+}
+
+// A store keeps the same shared entries as its twin that never gets a personal one.
+func TestPersonalEntriesNeverDisplaceSharedOnes(t *testing.T) {
+	const limit = 200_000
+	mixed := newMemory(limit)
+	twin := newMemory(limit)
+	rnd := rand.New(rand.NewPCG(157, 1))
+	var mostPersonal int64
+	for step := range 20_000 {
+		pages := 1 + step%5000/25 // at times they leave room, and at times they do not fit
+		k := numberedKey(1 + rnd.IntN(pages))
+		shared := cacheAddress{key: k, id: k}
+		personal := cacheAddress{key: k, id: numberedKey(1000 + rnd.IntN(2000)), personal: true}
+		body := make([]byte, rnd.IntN(4000))
+		switch action := rnd.IntN(1000); {
+		case action < 2:
+			divisor := 1 + rnd.Int64N(2)
+			mixed.ShrinkCache(divisor)
+			twin.ShrinkCache(divisor)
+		case action < 100:
+			_ = mixed.save(nil, &entry{cacheAddress: shared, body: body, expires: time.Unix(1, 0)})
+			_ = twin.save(nil, &entry{cacheAddress: shared, body: body, expires: time.Unix(1, 0)})
+		case action < 300:
+			_, _ = mixed.load(new(pdk.Exchange), personal, key{})
+		default:
+			_ = mixed.save(nil, &entry{cacheAddress: personal, body: body, expires: time.Unix(1, 0)})
+		}
+
+		for page := range 200 {
+			k := numberedKey(1 + page)
+			if kept, want := mixed.shard(&k).entries[k] != nil, twin.shard(&k).entries[k] != nil; kept != want {
+				t.Fatalf("step %d: page %d is kept: %t, want %t", step, page, kept, want)
+			}
+		}
+		if used := mixed.used.Load(); used > mixed.ceiling.Load() {
+			t.Fatalf("step %d: got %d bytes, want at most %d", step, used, mixed.ceiling.Load())
+		}
+		mostPersonal = max(mostPersonal, mixed.used.Load()-twin.used.Load())
+	}
+
+	if twin.used.Load() < twin.ceiling.Load()*9/10 || mostPersonal < limit*9/10 {
+		t.Errorf("got %d shared bytes and at most %d personal ones, want each to fill the store", twin.used.Load(), mostPersonal)
 	}
 }
 

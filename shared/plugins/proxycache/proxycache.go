@@ -92,6 +92,8 @@ type plugin struct {
 	store       store
 	flights     *flightGroup
 	writes      *writeCounters
+	pages       *recentPages
+	copies      *copyCounter
 	maxEntry    int64
 	bypassOnErr bool
 	logger      hclog.Logger
@@ -118,6 +120,8 @@ func build(env pdk.Env, c advancedConfig) (pdk.Phases, error) {
 		p.store = m
 		p.flights = m.flights
 		p.writes = &m.writes
+		p.pages = &m.pages
+		p.copies, _ = env.Shared("copies/"+env.PluginID(), func() any { return &copyCounter{pluginID: env.PluginID()} }).(*copyCounter)
 		p.maxEntry = m.maxEntryBytes()
 		if c.Strategy == strategyRedis {
 			var err error
@@ -164,6 +168,8 @@ type requestState struct {
 	postponed bool
 	// newCookie is set if the upstream's response sets a cookie that the request lacks.
 	newCookie bool
+	// candidate is set if only cookies keep the response from being shared.
+	candidate copyCandidate
 }
 
 var statePool = sync.Pool{New: func() any { return new(requestState) }}
@@ -272,6 +278,7 @@ func (p *plugin) lookUp(x *pdk.Exchange, l *lookup, earlier []pdk.Field, url key
 	var space [4]pdk.Field
 	credentials := appendCredentials(append(space[:0], earlier...), x)
 	l.personal = personalID(x, &l.shared.id, credentials)
+	l.visitor = l.isPersonal() && hasOnlyCookies(x, credentials)
 
 	e, variants, err := p.find(x, l, url)
 	if errors.Is(err, pdk.ErrOverloaded) && x.Overloaded() != nil {
@@ -442,6 +449,7 @@ func (p *plugin) serveCachedResponse(x *pdk.Exchange, e *entry) error {
 	}
 
 	x.Note("hit")
+	p.copies.countOther()
 	err := x.ExitBody(e.status, "", e.body)
 	x.Source = pdk.SourceUpstream
 	if p.CacheControl {

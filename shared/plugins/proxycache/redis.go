@@ -31,6 +31,7 @@ type redisStore struct {
 	client   *redis.Client
 	pluginID string
 	maxEntry int64
+	room     *redisRoom
 	// users counts the live configs. A node keeps the store for a while after the last one is removed.
 	users atomic.Int32
 	// unindexed is set while a Redis ACL forbids the commands of the URL index. Entries then stay until they expire.
@@ -42,9 +43,17 @@ func openRedis(env pdk.Env, c *redis.Config, maxEntry int64) (*redisStore, error
 	if err != nil {
 		return nil, err
 	}
+	server, err := pdk.SharedKey(c)
+	if err != nil {
+		return nil, err
+	}
+
 	client := redis.Shared(env, c)
 	client.CachesResponses()
-	s, _ := env.Shared(name, func() any { return &redisStore{client: client, pluginID: env.PluginID(), maxEntry: maxEntry} }).(*redisStore)
+	room, _ := env.Shared("room/"+server, func() any { return new(redisRoom) }).(*redisRoom)
+	s, _ := env.Shared(name, func() any {
+		return &redisStore{client: client, pluginID: env.PluginID(), maxEntry: maxEntry, room: room}
+	}).(*redisStore)
 	s.users.Add(1)
 	env.Go(func(ctx context.Context) {
 		<-ctx.Done()
@@ -118,6 +127,11 @@ func decodeGeneration(value []byte, a cacheAddress, generation string) *entry {
 
 func (s *redisStore) save(x *pdk.Exchange, e *entry) error {
 	e.computeSize()
+	if e.personal && !s.room.take(s.client, e.size) {
+		x.Note("not stored: the response is personal, and Redis has used half of its maxmemory")
+		return nil
+	}
+
 	needed := e.size // for the encoded copy
 	if e.isNegotiated() {
 		oldSize, err := s.storedSize(&e.cacheAddress)

@@ -162,7 +162,7 @@ func TestCommandsReachVisitorsEntriesInRedis(t *testing.T) {
 	}
 
 	server.Must("DEL", "sluice:proxy-cache:2:"+key)
-	visit("a purge by key in release 0.11.0", "Miss")
+	visit("the loss of the key's hash", "Miss")
 	server.Must("DEL", strings.Trim(server.Must("KEYS", "*-url:*"), "[]"))
 	visit("the loss of the URL's index", "Miss")
 	server.Must("DEL", strings.Trim(server.Must("KEYS", "*-url:*"), "[]"))

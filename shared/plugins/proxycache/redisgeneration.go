@@ -13,7 +13,7 @@ import (
 
 // Generational invalidation: a separate resource has a Redis hash of its own, so that it expires alone. Its value ends with
 // a random text, the generation, and counts only while the hash of its cache key has the same one. A purge by key or a
-// write to the URL deletes the generation like any resource, also in release 0.11.0. Other purges scan all hashes.
+// write to the URL deletes the generation like any resource. Other purges scan all hashes.
 
 // generationSuffix ends the hash field of a generation.
 const generationSuffix = ":generation"

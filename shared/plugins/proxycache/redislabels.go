@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// resourceSuffix ends the hash field of a resource. Release 0.11.0 writes ":2", and may store one user's response there
-	// for everyone, so such fields are never served. All releases share the hash, so each purges the others' fields.
+	// resourceSuffix ends the hash field of a resource. Redis may still have fields with ":2", which are purged but
+	// never served: they can hold one user's response for everyone.
 	resourceSuffix = ":3"
 	// labelsSuffix turns the hash field of a resource into that of its labels. They are kept apart so that
 	// a purge reads no bodies.

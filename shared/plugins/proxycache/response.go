@@ -29,15 +29,8 @@ func (p *plugin) checkStorable(x *pdk.Exchange, w *requestState) bool {
 		return notStored(x, "the Content-Type, with its parameters such as charset, is not in content_type")
 	case d.private || d.noStore:
 		return notStored(x, "the response's Cache-Control has private or no-store; replace it with response-transformer to cache the response")
-	case !p.CacheControl && !d.public && w.startsSession(x):
-		return notStored(x, "the response sets a cookie that the request lacks; mark it public, or remove Set-Cookie with response-transformer")
 	}
 
-	e.public = d.public
-	if e.public {
-		e.id = w.lookup.shared.id
-		e.separate = w.lookup.shared.separate
-	}
 	if !e.recordVary(w.own, &x.Request.Header) {
 		return notStored(x, reasonVary)
 	}
@@ -48,6 +41,10 @@ func (p *plugin) checkStorable(x *pdk.Exchange, w *requestState) bool {
 	now := later(x.Start, x.UpstreamFirst)
 	e.stored = now
 	e.ttl = time.Duration(p.CacheTTL) * time.Second
+	if !p.CacheControl && !d.isPublic() && w.startsSession(x) {
+		w.watchForCopy(x, true)
+		return notStored(x, "the response sets a cookie that the request lacks; mark it public, or remove Set-Cookie with response-transformer")
+	}
 	if p.CacheControl {
 		storable := p.applyCacheControl(x, e, &d, now)
 		if !storable {
@@ -64,14 +61,25 @@ func (p *plugin) checkStorable(x *pdk.Exchange, w *requestState) bool {
 	}
 	e.expires = now.Add(keep)
 	e.codings = payload.Codings(e.header)
+
+	// As a variant at the shared address, each visitor's copy would displace shared entries.
+	forTheseCookies := e.variesByCookie() && w.lookup.isPersonal() && x.Request.Header.Has("Cookie")
+	e.public = d.isPublic() && !forTheseCookies
+	switch {
+	case e.public:
+		e.id = w.lookup.shared.id
+		e.separate = w.lookup.shared.separate
+		e.personal = false
+	case w.lookup.visitor:
+		w.watchForCopy(x, false)
+	}
 	return true
 }
 
 // startsSession reports whether the upstream gives a new cookie to a client that the gateway has not identified. The body may
 // belong to that cookie, as a CSRF token does. The client's other cookies do not set it apart: many send consent=yes.
 func (w *requestState) startsSession(x *pdk.Exchange) bool {
-	identified := x.CallerKey() != "" && !x.CallerAnonymous()
-	return w.newCookie && !identified && x.Response.Header.Has("Set-Cookie")
+	return w.newCookie && !isIdentified(x) && x.Response.Header.Has("Set-Cookie")
 }
 
 // setsNewCookie reports whether a response's headers set a cookie that is not part of the request's address.
@@ -150,7 +158,7 @@ func (p *plugin) applyCacheControl(x *pdk.Exchange, e *entry, d *directives, now
 		// Upstreams often mark a personal response only with no-cache or max-age=0, and two users' responses
 		// can have the same validator.
 		hasCredentials := authorized || x.Request.Header.Has("Cookie") || h.Has("Set-Cookie")
-		personal := hasCredentials && !d.public
+		personal := hasCredentials && !d.isPublic()
 		canRevalidate := isGet(x) && e.hasValidator() && e.get("ETag") != ""
 		reusable := canRevalidate || e.staleWhileRevalidate+e.staleIfError > 0
 		if personal || !reusable {

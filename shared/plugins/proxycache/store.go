@@ -12,7 +12,7 @@ type store interface {
 	// until the phase ends. Unless url is zero, it returns only what invalidate(url) would drop.
 	load(x *pdk.Exchange, a cacheAddress, url key) (*entry, error)
 	// save adds a variant. The store owns e afterwards. It returns pdk.ErrOverloaded if x cannot
-	// reserve the memory for that.
+	// reserve the memory for that. It discards a personal entry for which it has no room.
 	save(x *pdk.Exchange, e *entry) error
 	// remove drops all variants of a resource.
 	remove(a cacheAddress) error
@@ -34,6 +34,9 @@ type cacheAddress struct {
 	// separate is set if id depends on the request's credentials or body, so that clients can make any number of
 	// resources under one key.
 	separate bool
+	// personal is set if id depends on the request's unverified credentials. Such an entry gets only the room that
+	// the others, the shared entries, leave.
+	personal bool
 }
 
 // entrySelector is the part of the cache that an Admin API call applies to.

@@ -51,6 +51,9 @@ func (e *entry) firstUnexpired(now time.Time) *entry {
 // matches only some requests for its resource.
 func (e *entry) isNegotiated() bool { return len(e.vary)+len(e.codings) > 0 }
 
+// variesByCookie reports whether the response's Vary lists Cookie.
+func (e *entry) variesByCookie() bool { return hasHeader(e.vary, "Cookie") }
+
 func (e *entry) sameVariant(other *entry) bool {
 	return slices.Equal(e.codings, other.codings) &&
 		slices.EqualFunc(e.vary, other.vary, func(a, b pdk.Field) bool { return pdk.EqualFold(a.Name, b.Name) && a.Value == b.Value })

@@ -72,12 +72,27 @@ func FindSharedServers(ctx context.Context) []SharedServer {
 	return found[:min(len(found), maxSharedServers)]
 }
 
+// Memory returns used_memory and maxmemory of the fullest master, in bytes. Both are 0 if no master tells of a limit.
+func (c *Client) Memory(ctx context.Context) (used, limit int64) {
+	var fullest float64
+	for _, s := range describeServers(ctx, []*Client{c}) {
+		if s.limit > 0 && float64(s.used)/float64(s.limit) > fullest {
+			used = s.used
+			limit = s.limit
+			fullest = float64(used) / float64(limit)
+		}
+	}
+	return used, limit
+}
+
 // serverInfo describes one master of a client.
 type serverInfo struct {
 	name, address string
 	// The other fields come from INFO, which managed services allow in place of CONFIG. They are zero without it.
 	runID, policy string
 	bounded       bool
+	// used and limit are used_memory and maxmemory, in bytes.
+	used, limit int64
 }
 
 func (s serverInfo) isSameAs(other serverInfo) bool {
@@ -142,7 +157,9 @@ func parseInfo(text string) serverInfo {
 		fields[name] = value
 	}
 	server := serverInfo{runID: fields["run_id"], policy: fields["maxmemory_policy"]}
-	limit, err := strconv.ParseUint(fields["maxmemory"], 10, 64)
+	server.used, _ = strconv.ParseInt(fields["used_memory"], 10, 64) // an error leaves it 0
+	limit, err := strconv.ParseInt(fields["maxmemory"], 10, 64)
+	server.limit = limit
 	server.bounded = limit > 0
 	if err != nil { // a server that hides its limit still has one if it evicts
 		server.bounded = server.policy != "" && server.policy != "noeviction"

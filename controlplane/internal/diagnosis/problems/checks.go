@@ -48,6 +48,7 @@ const (
 	limitNotEnforced    check = "limit_not_enforced"
 	capacityReached     check = "capacity_reached"
 	sharedRedis         check = "shared_redis"
+	cookieMisses        check = "cookie_misses"
 	outageShares        check = "outage_shares"
 	heldBack            check = "held_back"
 	nodeDisconnected    check = "node_disconnected"
@@ -354,6 +355,13 @@ var checks = map[check]struct {
 		advice, Warning, "Cache shares the rate limits' Redis",
 		"A Redis with `maxmemory` that holds both a cache and [rate limits](../security/rate-limiting.md#redis-memory).",
 		"Move the cache to another Redis server. Another database of the same server is not enough.",
+	},
+	cookieMisses: {
+		advice, Warning, "Cookies prevent cache hits",
+		"A cache that [fetches the same page again](../how-to/caching.md#a-site-that-ignores-its-cookies) for visitors with other cookies, " +
+			"more often than it has hits.",
+		"If those pages are the same for everyone, send Cache-Control: public or remove the cookies. " +
+			"See https://github.com/sluice-gateway/sluice/blob/main/docs/how-to/caching.md#a-site-that-ignores-its-cookies",
 	},
 	outageShares: {
 		lastingFault, Warning, "Quotas on outage shares",

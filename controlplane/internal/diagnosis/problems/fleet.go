@@ -38,6 +38,7 @@ func (q *search) checkFleet(nodes []*nodelist.NodeInfo, members []cluster.Member
 	q.checkDependencies(connected, members)
 	q.found = append(q.found, sharedRedisProblems(connected)...)
 	q.checkSharedLimits(connected)
+	q.checkCookieMisses(connected)
 }
 
 // nodeProblems returns the problems of a connected node.
@@ -171,6 +172,19 @@ func (q *search) addHeldBack(r ref, reports []heldback.Entity) {
 	if len(held) == 0 {
 		p.Title = "Data plane too old"
 		p.Fix = "Upgrade those data planes, or drain them until then. sluice nodes lists them."
+	}
+}
+
+// checkCookieMisses reports the caches that only cookies keep from having hits.
+func (q *search) checkCookieMisses(nodes []*nodelist.NodeInfo) {
+	ids := map[string]bool{}
+	for _, n := range nodes {
+		for _, id := range n.Report.CookieMisses {
+			ids[id] = true
+		}
+	}
+	for id := range ids {
+		q.add(cookieMisses, ref{kindPlugins, id}, "cookies keep it from having hits: the backend sends the same pages again for each visitor")
 	}
 }
 

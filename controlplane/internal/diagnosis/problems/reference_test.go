@@ -14,7 +14,7 @@ import (
 )
 
 // runtimeAdvice is the advice that only a running gateway gives.
-var runtimeAdvice = []check{routeCollision, sharedRedis, untrustedProxy}
+var runtimeAdvice = []check{cookieMisses, routeCollision, sharedRedis, untrustedProxy}
 
 // isConfigurationAdvice reports whether the check is never posted, and is found in the configuration alone.
 func isConfigurationAdvice(name check) bool {

@@ -103,6 +103,7 @@ func (n *Node) mergeReport(r *nodereport.Report) {
 	n.report.Dependencies = r.Dependencies
 	n.report.SharedRedis = r.SharedRedis
 	n.report.Shortages = r.Shortages
+	n.report.CookieMisses = r.CookieMisses
 	n.report.OutageSharesSince = r.OutageSharesSince
 	n.report.StuckUsage = r.StuckUsage
 	n.report.LimitedProxies = r.LimitedProxies

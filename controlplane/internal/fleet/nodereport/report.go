@@ -34,6 +34,8 @@ type Report struct {
 	SharedRedis []SharedRedis `json:"shared_redis,omitempty"`
 	// Shortages lists the capacities that the node's plugins have recently reached.
 	Shortages []Shortage `json:"shortages,omitempty"`
+	// CookieMisses lists the IDs of the cache plugins that only cookies keep from having hits.
+	CookieMisses []string `json:"cookie_misses,omitempty"`
 	// LimitedProxies lists the untrusted proxies that recently reached a rate limit, or a rule about clients.
 	LimitedProxies []LimitedProxy `json:"limited_proxies,omitempty"`
 	// TLSSettings is the state of the settings that name certificates.
@@ -169,6 +171,7 @@ const (
 	maxLimitedProxies   = 32
 	maxSharedRedis      = 16
 	maxShortages        = 32
+	maxCookieMisses     = 32
 	maxTLSSettings      = 32
 	maxCertificates     = 100
 	maxWaiting          = 300
@@ -209,6 +212,8 @@ func Parse(b []byte) (r Report) {
 	r.SharedRedis = slices.Clone(r.SharedRedis[:min(len(r.SharedRedis), maxSharedRedis)])
 	r.Shortages = slices.DeleteFunc(r.Shortages, func(s Shortage) bool { return len(s.Plugin)+len(s.Kind)+len(s.Setting) > maxDetail })
 	r.Shortages = slices.Clone(r.Shortages[:min(len(r.Shortages), maxShortages)])
+	r.CookieMisses = slices.DeleteFunc(r.CookieMisses, func(id string) bool { return len(id) > maxDetail })
+	r.CookieMisses = slices.Clone(r.CookieMisses[:min(len(r.CookieMisses), maxCookieMisses)])
 
 	r.Dependencies = slices.Clone(r.Dependencies[:min(len(r.Dependencies), retry.MaxStatuses)])
 	for i := range r.Dependencies {

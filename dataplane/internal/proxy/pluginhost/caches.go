@@ -13,6 +13,11 @@ import (
 // cacheReporter is shared state that is a cache.
 type cacheReporter interface{ CacheStats() eviction.CacheStats }
 
+// cookieWatcher is shared state that knows whether only cookies keep a cache's config from having hits.
+type cookieWatcher interface {
+	MissesByCookies() (pluginID string, misses bool)
+}
+
 // pluginState is shared state with its owner.
 type pluginState[T any] struct {
 	node  *node
@@ -50,6 +55,17 @@ func (h *Host) caches() (all []namedCache) {
 
 	slices.SortFunc(all, func(a, b namedCache) int { return cmp.Or(cmp.Compare(a.plugin, b.plugin), cmp.Compare(a.name, b.name)) })
 	return all
+}
+
+// CookieMisses returns the sorted IDs of up to limit plugins that only cookies keep from having hits.
+func (h *Host) CookieMisses(limit int) (ids []string) {
+	for _, s := range statesOf[cookieWatcher](h) {
+		if id, misses := s.state.MissesByCookies(); misses {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids[:min(len(ids), limit)]
 }
 
 // AppendCacheMetrics appends the metrics of the plugins' caches to b.

@@ -314,7 +314,7 @@ groups:
           summary: "{{ $labels.check }}: {{ $value }} certificate(s)"
           description: Run sluice status for their names and dates.
       - alert: SluiceConfigurationMistake
-        expr: max by (check) (sluice_problems{check=~".*_authentication|literal_.*|duplicate_route|unusable_url|wrong_port|untrusted_proxy|route_collision|needs_store|hidden_plugin|.*_not_loaded"}) > 0
+        expr: max by (check) (sluice_problems{check=~".*_authentication|literal_.*|duplicate_route|unusable_url|wrong_port|untrusted_proxy|cookie_misses|route_collision|needs_store|hidden_plugin|.*_not_loaded"}) > 0
         for: 15m
         labels: {severity: ticket}
         annotations:
