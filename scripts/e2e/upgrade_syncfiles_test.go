@@ -278,21 +278,6 @@ consumer_group_plugins: [{consumer_group: gold, config: {limit: [5], window_size
 degraphql_routes: [{service: shop, uri: /me, query: "{ me { id } }"}]
 `
 
-// changedDefaults has the fields that the two builds dump alike only if they are set.
-var changedDefaults = map[string]string{
-	"ai-mcp-proxy":            `{"server": {"forward_client_headers": false}}`,
-	"ai-prompt-decorator":     `{"max_request_body_size": 1000}`,
-	"ai-prompt-guard":         `{"max_request_body_size": 1000}`,
-	"ai-prompt-template":      `{"max_request_body_size": 1000}`,
-	"ai-proxy":                `{"max_request_body_size": 1000}`,
-	"ai-proxy-advanced":       `{"max_request_body_size": 1000, "balancer": {"read_timeout": 1000}}`,
-	"ai-request-transformer":  `{"max_request_body_size": 1000}`,
-	"ai-response-transformer": `{"max_request_body_size": 1000}`,
-	"aws-lambda":              `{"ssl_verify": false}`,
-	"http-log":                `{"ssl_verify": false}`,
-	"tcp-log":                 `{"ssl_verify": false}`,
-}
-
 // addRareKinds stores rareKinds, and the example of each plugin that the cluster takes on a service.
 func addRareKinds(t *testing.T, c *cluster) {
 	ca := tlstest.Issue(t, tlstest.Options{Name: "ca", CA: true})
@@ -301,16 +286,8 @@ func addRareKinds(t *testing.T, c *cluster) {
 	added := 0
 	for _, p := range plugins.All {
 		body := fmt.Sprintf(`{"name": %q, "config": %s}`, p.Name, cmp.Or(string(plugintest.Of(t, p.Name).Example), "{}"))
-		r := c.try("POST", "/services/shop/plugins", body)
-		if r.status != 201 {
-			continue
-		}
-		added++
-		if fields := changedDefaults[p.Name]; fields != "" {
-			c.must("PATCH", "/plugins/"+r.text("id"), `{"config": `+fields+`}`, 200)
-		}
-		if p.Name == "openid-connect" {
-			c.must("PATCH", "/plugins/"+r.text("id"), `{"config": {`+loginFields+`}}`, 200)
+		if c.try("POST", "/services/shop/plugins", body).status == 201 {
+			added++
 		}
 	}
 	if added < len(plugins.All)*3/4 {
