@@ -7,7 +7,8 @@ maintainer: The Sluice project
 description: API gateway compatible with Kong
 homepage: https://github.com/sluice-gateway/sluice
 license: Apache-2.0
-recommends: [ca-certificates, logrotate]
+depends: [ca-certificates]
+recommends: [logrotate]
 rpm:
   buildhost: localhost # the real name would make builds differ
 scripts:

@@ -42,7 +42,9 @@ func TestReleasePackages(t *testing.T) {
 	for _, program := range []string{"dpkg", "rpm", "curl"} {
 		testkit.Program(t, program)
 	}
-	const dpkg = `dpkg --root="$PWD/root" --log=dpkg.log --force-not-root,script-chrootless `
+	const dpkg = `dpkg --root="$PWD/root" --log=dpkg.log --force-not-root,script-chrootless --ignore-depends=ca-certificates `
+	run(`dpkg --field "$RELEASE_DIR"/*.deb Depends | grep -x ca-certificates
+		rpm --dbpath "$PWD/rpmdb" -qp --requires "$RELEASE_DIR"/*.rpm | grep -x ca-certificates`)
 	run(`mkdir -p root/var/lib/dpkg; ` + dpkg + `--install "$RELEASE_DIR"/*.deb`)
 	// The rpm has the same files as the deb, and marks the settings files as configuration files.
 	run(`query() { rpm --dbpath "$PWD/rpmdb" -qp "$@" "$RELEASE_DIR"/*.rpm; }
