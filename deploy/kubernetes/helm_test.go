@@ -269,6 +269,24 @@ func TestChartModes(t *testing.T) {
 	}
 }
 
+func TestChartTakesATagForEachPlane(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	for values, want := range map[string]string{
+		"image.tag=new,image.tags.dataplane=old":    "sluice/controlplane:new sluice/dataplane:old",
+		"image.tag=old,image.tags.controlplane=new": "sluice/controlplane:new sluice/dataplane:old",
+		"image.tag=new,image.tags.dataplane=":       "sluice/controlplane:new sluice/dataplane:new",
+	} {
+		all := renderChart(t, "hybrid", "--set", values)
+		image := func(name string) string {
+			return findPod(t, all, name).Spec.Containers[0].Image
+		}
+		if got := image("sluice-controlplane") + " " + image("sluice-dataplane"); got != want {
+			t.Errorf("%s: the images are %s, want %s", values, got, want)
+		}
+	}
+}
+
 func TestChartValues(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
@@ -369,6 +387,7 @@ func TestChartRefusesBadValues(t *testing.T) {
 		"dataPlane.kind=DaemonSet,dataPlane.replicas=2":                        "cannot be combined",
 		"dataPlane.kind=DaemonSet,mode=single":                                 "require declarativeConfig",
 		"image.digests.sluice=sha256:" + strings.Repeat("a", 64):               "lacks controlplane",
+		"mode=single,image.tags.dataplane=old":                                 "set image.tag instead",
 		"certManager.cluster=true,cluster.existingSecret=mine":                 "cannot be combined",
 		"certManager.proxy.dnsNames={example.com}":                             "issuerRef.name",
 		"networkPolicy.apiServer={10.0.0.1/32}":                                "controller.enabled",

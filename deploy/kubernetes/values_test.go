@@ -182,7 +182,7 @@ func TestChartOnOpenShiftWithCertManager(t *testing.T) {
 func TestChartWithoutNewerDefaults(t *testing.T) {
 	testkit.Integration(t)
 	t.Parallel()
-	missing := "certManager=null,extraObjects=null,image.digests=null,networkPolicy.apiServer=null,proxy.streams=null,proxy.http3=null," +
+	missing := "certManager=null,extraObjects=null,image.digests=null,image.tags=null,networkPolicy.apiServer=null,proxy.streams=null,proxy.http3=null," +
 		"dataPlane.kind=null,dataPlane.hostNetwork=null,dataPlane.hostPorts=null,dataPlane.podSecurityContext=null,dataPlane.securityContext=null,"
 	checkSettingsMatchServices(t, renderChart(t, "hybrid", "--set", missing+"controller=null"))
 	all := renderChart(t, "hybrid",

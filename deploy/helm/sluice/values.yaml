@@ -14,6 +14,8 @@ image:
   registry: sluice
   # Default: the chart's appVersion.
   tag: ""
+  # The tag of one plane, in place of tag, such as {dataplane: "0.12.0"} to upgrade the control plane first.
+  tags: {}
   # Digests that pin the images, such as {controlplane: "sha256:...", dataplane: "sha256:..."}.
   digests: {}
   pullPolicy: IfNotPresent

@@ -53,6 +53,7 @@ must be granted the CPU at which it scales, or a busy node could keep it below t
 {{- $storeSecret := include "sluice.mountedStoreSecret" . -}}
 {{- $proxyCertificate := and $w.data (($.Values.certManager).proxy).dnsNames -}}
 {{- $security := include "sluice.securityContexts" . | fromYaml -}}
+{{- $tag := get ($.Values.image.tags | default dict) $w.image | default $.Values.image.tag | default $.Chart.AppVersion -}}
 {{- $digest := get ($.Values.image.digests | default dict) $w.image -}}
 {{- $joinLabels := and $w.data ($.Values.inPlace).join $.Values.inPlace.joinLabels | default dict -}}
 {{- $needsTmp := true -}}
@@ -99,7 +100,7 @@ spec:
   {{- end }}
   containers:
     - name: {{ $w.component }}
-      image: {{ printf "%s/%s:%s@%s" $.Values.image.registry $w.image ($.Values.image.tag | default $.Chart.AppVersion) $digest | trimSuffix "@" | quote }}
+      image: {{ printf "%s/%s:%s@%s" $.Values.image.registry $w.image $tag $digest | trimSuffix "@" | quote }}
       imagePullPolicy: {{ $.Values.image.pullPolicy }}
       {{- with $w.envFrom }}
       envFrom: {{- toYaml . | nindent 8 }}

@@ -101,6 +101,8 @@
 {{- fail (printf "the updateStrategy of %s must be Recreate, because only one pod can use its volume" .name) }}
 {{- else if and .control (not .stateful) $.Values.store.existingClaim }}
 {{- fail "store.existingClaim requires mode hybrid, or mode single without declarativeConfig" }}
+{{- else if and .control .data (values ($.Values.image.tags | default dict) | compact) }}
+{{- fail "mode single runs both planes in one image: set image.tag instead of image.tags" }}
 {{- else if and $.Values.image.digests (not (hasKey $.Values.image.digests .image)) }}
 {{- fail (printf "image.digests lacks %s, which mode %s runs" .image $.Values.mode) }}
 {{- end }}
