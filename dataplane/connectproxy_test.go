@@ -54,7 +54,7 @@ func newDialer(t *testing.T, args ...string) func(context.Context, string) (net.
 	if err != nil {
 		t.Fatal(err)
 	}
-	roots, err := s.TrustedRoots()
+	roots, err := s.ClusterRoots()
 	if err != nil {
 		t.Fatal(err)
 	}

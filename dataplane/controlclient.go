@@ -59,7 +59,7 @@ func (d *DataPlane) openControlClient(prefix string, registry *plugins.Registry,
 		return err
 	}
 
-	dial, err := controlPlaneDialer(d.s, d.roots)
+	dial, err := controlPlaneDialer(d.s, d.connectProxyRoots.Load)
 	if err != nil {
 		return err
 	}

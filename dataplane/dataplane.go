@@ -83,11 +83,13 @@ type DataPlane struct {
 	peers        *peer.Node // nil when peers are disabled
 	peerServers  []lifecycle.Actor
 
-	// roots returns the current CAs of lua_ssl_trusted_certificate, and upstreamRoots those that verify
+	// roots returns the system CAs with those of lua_ssl_trusted_certificate, and upstreamRoots those that verify
 	// upstreams. A nil pool means the system CAs.
 	roots, upstreamRoots func() *x509.CertPool
 	// pluginRoots verify the servers that plugins and Lua code call; nil means the system CAs.
 	pluginRoots *x509.CertPool
+	// connectProxyRoots verify proxy_server; nil means the system CAs.
+	connectProxyRoots atomic.Pointer[x509.CertPool]
 	// directives holds the settings whose nginx directives apply. A reload replaces it.
 	directives atomic.Pointer[settings.Settings]
 
@@ -223,6 +225,9 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	if err := d.followPluginRoots(); err != nil {
 		return nil, err
 	}
+	if err := d.followConnectProxyRoots(); err != nil {
+		return nil, err
+	}
 	roots := d.roots()
 	d.vaults = vault.New(vault.Options{
 		Settings:     d.s.Vault,
@@ -268,7 +273,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 	lb := balancer.New(balancer.Options{
 		Resolver:          d.resolver,
 		Labels:            d.s.Labels("cluster_dp_labels"),
-		TrustedRoots:      d.roots,
+		TrustedRoots:      d.upstreamRoots,
 		ClientCertificate: d.upstreamCert,
 		Logger:            d.log.Named("balancer"),
 	})

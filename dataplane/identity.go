@@ -136,7 +136,7 @@ func (d *DataPlane) openClusterAuth(prefix string, hasConfig bool) (*clusterAuth
 }
 
 func (d *DataPlane) authFromJoin(prefix string, line *clustertls.JoinLine) (*clusterAuth, error) {
-	dial, err := controlPlaneDialer(d.s, d.roots)
+	dial, err := controlPlaneDialer(d.s, d.connectProxyRoots.Load)
 	if err != nil {
 		return nil, err
 	}

@@ -57,6 +57,20 @@ func (d *DataPlane) followPluginRoots() error {
 	return nil
 }
 
+// followConnectProxyRoots sets d.connectProxyRoots.
+func (d *DataPlane) followConnectProxyRoots() error {
+	if !d.s.Bool("cluster_use_proxy") {
+		return nil
+	}
+	return d.tls.Follow("proxy_server", func(f *tlssource.Files) error {
+		pool, err := f.ClusterRoots()
+		if err == nil {
+			d.connectProxyRoots.Store(pool)
+		}
+		return err
+	})
+}
+
 func (d *DataPlane) loadClientCertificate(f *tlssource.Files) error {
 	pairs, err := f.Pairs("client_ssl_cert", "client_ssl_cert_key")
 	if err != nil {

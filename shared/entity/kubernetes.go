@@ -10,6 +10,8 @@ const (
 	ControllerTag = "managed-by-sluice-controller"
 	// NamespaceTagPrefix starts the tag that names the namespace of such an entity's source object.
 	NamespaceTagPrefix = "k8s-namespace:"
+	// IngressNginxBackend is the name that ingress-nginx expects in a backend's certificate by default.
+	IngressNginxBackend = "upstream_balancer"
 )
 
 // KubernetesNamespace returns the namespace that an entity with these tags was translated from, or "".

@@ -446,6 +446,10 @@ type Upstream struct {
 	Port int
 	// HostHeader is the Host header sent to the target. If it is "", the balancer chooses one.
 	HostHeader string
+	// OpenHost is a HostHeader that the client could choose freely, or "". A certificate for it does not identify the
+	// target: whoever can intercept the connection could choose a name for which they have a public certificate.
+	// For bundled plugins.
+	OpenHost string
 	// Method, Path, RawQuery and HasQuery form the upstream request line. Path must be escaped and
 	// start with "/".
 	Method   string

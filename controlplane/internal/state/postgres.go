@@ -50,7 +50,7 @@ func databaseRoots(s *settings.Settings) (*x509.CertPool, error) {
 	if !s.UsesKongDatabase() || !s.Bool("pg_ssl_verify") {
 		return nil, nil
 	}
-	return s.TrustedRoots()
+	return s.ClusterRoots()
 }
 
 // Create is postgres.Backend.Create. The store must be in PostgreSQL. log may be nil.

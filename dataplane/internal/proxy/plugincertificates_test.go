@@ -195,12 +195,13 @@ func (c connectionTrial) expectArrival() {
 	}
 }
 
-// Each connection of each plugin refuses an untrusted certificate, and a trusted one for another name. The field
-// that its refusal names turns that off with false, but not with null.
+// Each connection of each plugin accepts what a service does. It refuses an untrusted certificate, and a trusted one for
+// another name. The field that its refusal names turns that off with false, but not with null.
 func TestPluginsVerifyCertificates(t *testing.T) {
 	t.Parallel()
 	ca := tlstest.Issue(t, tlstest.Options{Name: "Public CA", CA: true})
 	good := tlstest.Issue(t, tlstest.Options{Hosts: []string{"127.0.0.1"}, Issuer: ca})
+	onlyCommonName := tlstest.Issue(t, tlstest.Options{Name: "127.0.0.1", Issuer: ca})
 	misnamed := tlstest.Issue(t, tlstest.Options{Hosts: []string{"other.test"}, Issuer: ca})
 	untrusted := tlstest.Issue(t, tlstest.Options{Name: "Own CA", Hosts: []string{"127.0.0.1"}})
 
@@ -214,6 +215,7 @@ func TestPluginsVerifyCertificates(t *testing.T) {
 				t.Parallel()
 				t.Log(config)
 				tryConnection(t, ca, good, p.Name, config, "").expectArrival()
+				tryConnection(t, ca, onlyCommonName, p.Name, config, "").expectArrival()
 				tryConnection(t, ca, misnamed, p.Name, config, "").expectRefusal("use its name in")
 				refusal := tryConnection(t, ca, untrusted, p.Name, config, "").expectRefusal("add its CA to lua_ssl_trusted_certificate")
 				if strings.Contains(refusal, "issuer ***") {

@@ -22,7 +22,7 @@ func Config() *tls.Config {
 		MinVersion:         tls.VersionTLS12,
 		CipherSuites:       suites,
 		Renegotiation:      tls.RenegotiateOnceAsClient,
-		InsecureSkipVerify: true, //nolint:gosec // the caller verifies the certificate with Verify
+		InsecureSkipVerify: true, //nolint:gosec // the caller verifies the certificate with Identity.Verify
 	}
 }
 
@@ -37,86 +37,73 @@ var suites = func() (out []uint16) {
 	return out
 }()
 
-// Verify verifies a server's certificate as crypto/tls does. depth limits the number of intermediate
-// CAs; a negative value means no limit. name is passed separately because the connection state omits IP
-// addresses.
-func Verify(state *tls.ConnectionState, name string, roots *x509.CertPool, depth int) error {
-	return VerifyAny(state, name, AltNames{}, roots, depth)
+// Identity says which certificates identify a server.
+type Identity struct {
+	// Names are host names and IP addresses. The certificate must be for one of them, or of Alt. An error names the first.
+	Names []string
+	Alt   AltNames
+	// Roots are the trusted CAs; nil means the system CAs.
+	Roots *x509.CertPool
+	// Depth limits the number of intermediate CAs; nil means no limit.
+	Depth *int
 }
 
-// AltNames are subject alternative names that identify a server besides its host name.
+// AltNames are subject alternative names. A certificate's common name never matches them.
 type AltNames struct{ DNSNames, URIs []string }
+
+// IsEmpty reports whether there are no names.
+func (a AltNames) IsEmpty() bool { return len(a.DNSNames)+len(a.URIs) == 0 }
 
 func (a AltNames) match(leaf *x509.Certificate) bool {
 	return slices.ContainsFunc(a.DNSNames, func(name string) bool { return leaf.VerifyHostname(name) == nil }) ||
 		slices.ContainsFunc(leaf.URIs, func(u *url.URL) bool { return slices.Contains(a.URIs, u.String()) })
 }
 
-// VerifyAny is like Verify, but also accepts a certificate for one of the names in alt.
-func VerifyAny(state *tls.ConnectionState, name string, alt AltNames, roots *x509.CertPool, depth int) error {
-	if name == "" {
-		return errors.New("no server name to verify the certificate against")
+// Verify verifies the certificate of a connection's server.
+func (id Identity) Verify(state *tls.ConnectionState) error {
+	if len(state.PeerCertificates) == 0 {
+		return errors.New("the server sent no certificate")
 	}
-	return verify(state, roots, depth, func(chains [][]*x509.Certificate) error {
-		leaf := chains[0][0]
-		if err := leaf.VerifyHostname(name); err != nil && !matchesCommonName(chains, name) && !alt.match(leaf) {
-			return err
-		}
-		return nil
-	})
+
+	o := x509.VerifyOptions{Roots: id.Roots, Intermediates: x509.NewCertPool()}
+	for _, c := range state.PeerCertificates[1:] {
+		o.Intermediates.AddCert(c)
+	}
+	chains, err := state.PeerCertificates[0].Verify(o)
+	if err != nil {
+		return err
+	}
+	if err := id.checkName(chains); err != nil {
+		return err
+	}
+
+	isShortEnough := func(chain []*x509.Certificate) bool { return id.Depth == nil || len(chain)-2 <= *id.Depth }
+	if !slices.ContainsFunc(chains, isShortEnough) {
+		return fmt.Errorf("the server's certificate chain is longer than tls_verify_depth %d", *id.Depth)
+	}
+	return nil
 }
 
-// ErrAltNames is the cause when VerifyAltNames finds none of the names.
-var ErrAltNames = errors.New("the server's certificate has none of the expected subject alternative names")
+func (id Identity) checkName(chains [][]*x509.Certificate) error {
+	leaf := chains[0][0]
+	matches := func(name string) bool { return leaf.VerifyHostname(name) == nil || matchesCommonName(chains, name) }
+	switch {
+	case slices.ContainsFunc(id.Names, matches), id.Alt.match(leaf):
+		return nil
+	case len(id.Names) > 0:
+		return x509.HostnameError{Certificate: leaf, Host: id.Names[0]}
+	}
+	return &altNamesError{leaf: leaf, expected: id.Alt}
+}
 
-// altNamesError is ErrAltNames with the names on both sides.
+// altNamesError refuses a certificate for an Identity without Names.
 type altNamesError struct {
 	leaf     *x509.Certificate
 	expected AltNames
 }
 
-func (*altNamesError) Error() string { return ErrAltNames.Error() }
-func (*altNamesError) Unwrap() error { return ErrAltNames }
-
-// VerifyAltNames is like Verify, but accepts only a certificate for one of the names in alt.
-func VerifyAltNames(state *tls.ConnectionState, alt AltNames, roots *x509.CertPool, depth int) error {
-	return verify(state, roots, depth, func(chains [][]*x509.Certificate) error {
-		if !alt.match(chains[0][0]) {
-			return &altNamesError{leaf: chains[0][0], expected: alt}
-		}
-		return nil
-	})
-}
-
-// verify builds the chains of a server's certificate, and has checkName check its identity.
-func verify(state *tls.ConnectionState, roots *x509.CertPool, depth int, checkName func(chains [][]*x509.Certificate) error) error {
-	if len(state.PeerCertificates) == 0 {
-		return errors.New("the server sent no certificate")
-	}
-
-	leaf := state.PeerCertificates[0]
-	o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
-	for _, c := range state.PeerCertificates[1:] {
-		o.Intermediates.AddCert(c)
-	}
-
-	chains, err := leaf.Verify(o)
-	if err != nil {
-		return err
-	}
-	if err := checkName(chains); err != nil {
-		return err
-	}
-	if depth < 0 {
-		return nil
-	}
-
-	for _, chain := range chains {
-		if len(chain)-2 <= depth {
-			return nil
-		}
-	}
-	return fmt.Errorf("the server's certificate chain is longer than tls_verify_depth %d", depth)
+func (*altNamesError) Error() string {
+	return "the server's certificate has none of the expected subject alternative names"
 }
 
 // matchesCommonName reports whether a certificate without DNS names matches the server by its common

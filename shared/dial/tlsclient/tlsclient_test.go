@@ -38,14 +38,17 @@ func TestServerNames(t *testing.T) {
 		roots := c.authority.Pool()
 		c.leaf.Issuer = c.authority
 		state := &tls.ConnectionState{PeerCertificates: []*x509.Certificate{tlstest.Issue(t, c.leaf).Leaf}}
+		verify := func(name string) error {
+			return tlsclient.Identity{Names: []string{name}, Roots: roots, Depth: new(0)}.Verify(state)
+		}
 
 		for _, name := range c.good {
-			if err := tlsclient.Verify(state, name, roots, 0); err != nil {
+			if err := verify(name); err != nil {
 				t.Errorf("%s: %q: %v", c.name, name, err)
 			}
 		}
 		for _, name := range c.bad {
-			if tlsclient.Verify(state, name, roots, 0) == nil {
+			if verify(name) == nil {
 				t.Errorf("%s: %q is taken", c.name, name)
 			}
 		}

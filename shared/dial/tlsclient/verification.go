@@ -18,6 +18,8 @@ type Verification struct {
 	Skip bool
 	// Field is the config field that turns verification off, such as "redis.ssl_verify"; "" means that none does.
 	Field string
+	// Off is the value of Field that does so; "" means false.
+	Off string
 	// NameField is the config field that sets the expected name; "" means that only the address does.
 	NameField string
 	// CAs says where trusted CAs are added; "" means lua_ssl_trusted_certificate.
@@ -39,11 +41,11 @@ func IsVerifyField(name string) bool {
 func (v Verification) Config(name string, roots *x509.CertPool) *tls.Config {
 	c := Config()
 	c.ServerName = name
-	c.VerifyConnection = v.Checking(func(state *tls.ConnectionState) error { return Verify(state, name, roots, -1) })
+	c.VerifyConnection = v.Checking(Identity{Names: []string{name}, Roots: roots}.Verify)
 	return c
 }
 
-// Checking returns a [tls.Config.VerifyConnection] that runs check, such as [Verify], and explains its error.
+// Checking returns a [tls.Config.VerifyConnection] that runs check, such as [Identity.Verify], and explains its error.
 // With Skip, it returns nil.
 func (v Verification) Checking(check func(*tls.ConnectionState) error) func(tls.ConnectionState) error {
 	if v.Skip {
@@ -66,7 +68,7 @@ func (v Verification) Explain(err error) error {
 	}
 	text := v.describe(failed)
 	if v.Field != "" {
-		text += ", or set " + v.Field + ": false"
+		text += ", or set " + v.Field + ": " + cmp.Or(v.Off, "false")
 	}
 	return &refusal{text: text, cause: err}
 }
@@ -78,6 +80,9 @@ func (v Verification) describe(failed *tls.CertificateVerificationError) string 
 		return fmt.Sprintf("the certificate's issuer %.48q is not trusted: add its CA to %s", issuer, cmp.Or(v.CAs, "lua_ssl_trusted_certificate"))
 	}
 	if mismatch, ok := errors.AsType[x509.HostnameError](failed); ok {
+		if slices.Contains(namesOf(mismatch.Certificate), mismatch.Host) { // below a CA with name constraints, or through a proxy
+			return fmt.Sprintf("the certificate has %.64q only as its common name: reissue it with a subject alternative name", mismatch.Host)
+		}
 		names := listNames(namesOf(mismatch.Certificate))
 		return fmt.Sprintf("the certificate is for %s, not %.64q: use its name in %s", names, mismatch.Host, cmp.Or(v.NameField, "the address"))
 	}

@@ -2,7 +2,6 @@ package acme
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/dial"
 	"github.com/sluice-gateway/sluice/shared/dial/retry"
+	"github.com/sluice-gateway/sluice/shared/dial/tlsclient"
 )
 
 const (
@@ -43,7 +43,7 @@ func newCAClient(roots *x509.CertPool) *caClient {
 	t.ForceAttemptHTTP2 = true
 	t.TLSHandshakeTimeout = 10 * time.Second
 	t.ResponseHeaderTimeout = requestTimeout
-	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
+	tlsclient.Verification{}.Secure(t, roots)
 	return &caClient{transport: &caTransport{next: t, byURL: map[string]outcome{}}}
 }
 

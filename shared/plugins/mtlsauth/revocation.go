@@ -3,7 +3,6 @@ package mtlsauth
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -143,7 +142,7 @@ func (c revocationConfig) newSources(roots *x509.CertPool) *sources {
 	transport := dial.NewTransport(0)
 	transport.Proxy = c.proxy
 	transport.DisableKeepAlives = true
-	transport.TLSClientConfig = &tls.Config{RootCAs: roots, InsecureSkipVerify: verification.Skip} //nolint:gosec // follows ssl_verify
+	verification.Secure(transport, roots)
 	return &sources{client: dial.NewClient(verification.Transport(transport), cmp.Or(seconds(c.Timeout/1000), 30*time.Second)), byURL: map[string]*source{}}
 }
 

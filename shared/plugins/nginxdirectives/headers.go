@@ -21,6 +21,8 @@ type headerEdit struct {
 	value template
 	// statuses are those of the responses to edit. Nil means all.
 	statuses []int
+	// open is set if the value, as a host, leaves its domain to a variable. "$tenant.example.com" does not.
+	open bool
 }
 
 func (e headerEdit) appliesTo(status int) bool {
@@ -34,7 +36,9 @@ func (c *compiler) edit(name, value string) headerEdit {
 	if !httpguts.ValidHeaderFieldName(name) || auth.MatchesHeader(name, "Content-Length", "Transfer-Encoding", "Connection", "Upgrade") {
 		c.failf("cannot change the header %q", name)
 	}
-	return headerEdit{name: name, value: c.template(value)}
+	literals := variablePattern.Split(value, -1)
+	open := len(literals) > 1 && !strings.Contains(literals[len(literals)-1], ".")
+	return headerEdit{name: name, value: c.template(value), open: open}
 }
 
 func (c *compiler) proxyHeader(d directive) {
@@ -133,15 +137,18 @@ func hasNamePrefix(name, prefix string) bool {
 	return len(name) >= len(prefix) && pdk.SameHeaderName(name[:len(prefix)], prefix)
 }
 
-func (r *request) setHeader(h *pdk.Header, name, value string) {
+func (r *request) setHeader(h *pdk.Header, e headerEdit, value string) {
 	value = headerValue(value)
-	if h == &r.x.Request.Header && pdk.EqualFold(name, "Host") {
+	if h == &r.x.Request.Header && pdk.EqualFold(e.name, "Host") {
 		r.x.Upstream.HostHeader = urlpath.Escape(value)
+		if e.open {
+			r.x.Upstream.OpenHost = r.x.Upstream.HostHeader
+		}
 		return
 	}
-	removeHeader(h, name)
+	removeHeader(h, e.name)
 	if value != "" {
-		h.Add(name, value)
+		h.Add(e.name, value)
 	}
 }
 
@@ -152,7 +159,7 @@ func (r *request) editHeaders(h *pdk.Header, b *block, list func(*block) []heade
 	}
 	for _, e := range list(b) {
 		if e.appliesTo(r.x.Response.Status) {
-			r.setHeader(h, e.name, r.expand(e.value))
+			r.setHeader(h, e, r.expand(e.value))
 		}
 	}
 }
@@ -162,16 +169,17 @@ func (r *request) proxyHeaders() (set func()) {
 	for _, step := range inherited(r.block, func(b *block) []func(*request) { return b.afterAuth }) {
 		step(r)
 	}
-	var fields []pdk.Field
-	for _, e := range inherited(r.block, func(b *block) []headerEdit { return b.proxyHeaders }) {
-		fields = append(fields, pdk.Field{Name: e.name, Value: r.expand(e.value)})
+	edits := inherited(r.block, func(b *block) []headerEdit { return b.proxyHeaders })
+	var values []string
+	for _, e := range edits {
+		values = append(values, r.expand(e.value))
 	}
 	return func() {
 		if r.err != nil {
 			_ = r.x.WithReason(r.err.Error()).Fail(http.StatusInternalServerError, "")
 		}
-		for _, f := range fields {
-			r.setHeader(&r.x.Request.Header, f.Name, f.Value)
+		for i, e := range edits {
+			r.setHeader(&r.x.Request.Header, e, values[i])
 		}
 	}
 }

@@ -51,7 +51,7 @@ func (p *plugin) pass(r *request, location *block) bool {
 	}
 
 	if b != p.location {
-		r.setHeader(&r.x.Request.Header, "Host", pass.host)
+		r.setHeader(&r.x.Request.Header, headerEdit{name: "Host"}, pass.host)
 	}
 	return true
 }

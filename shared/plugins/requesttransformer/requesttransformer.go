@@ -202,6 +202,9 @@ func (p *plugin) editHeaders(s *template.Scope) {
 		switch {
 		case pdk.EqualFold(r.name, "host"):
 			x.Upstream.HostHeader = r.value.Value(s)
+			if !r.value.FixesDomain() {
+				x.Upstream.OpenHost = x.Upstream.HostHeader
+			}
 		case h.Has(r.name):
 			value := r.value.Value(s)
 			h.Set(r.name, value)

@@ -5,10 +5,20 @@ import (
 	"fmt"
 )
 
-// TrustedRoots returns the CAs in lua_ssl_trusted_certificate, or nil to use the system CAs.
-func (s *Settings) TrustedRoots() (*x509.CertPool, error) {
-	const name = "lua_ssl_trusted_certificate"
-	list, err := s.PEMs(name)
+const trustedSetting = "lua_ssl_trusted_certificate"
+
+// TrustedRoots returns the system CAs and those in lua_ssl_trusted_certificate, or nil if it adds none.
+// They verify upstreams, and the servers that plugins and vaults call.
+func (s *Settings) TrustedRoots() (*x509.CertPool, error) { return s.roots(true) }
+
+// ClusterRoots is like TrustedRoots, but has the system CAs only if the setting lists "system". They verify
+// the cluster's own servers: the control plane, the proxy in front of it, and the database.
+func (s *Settings) ClusterRoots() (*x509.CertPool, error) {
+	return s.roots(s.HasSystem(trustedSetting))
+}
+
+func (s *Settings) roots(withSystem bool) (*x509.CertPool, error) {
+	list, err := s.PEMs(trustedSetting)
 	if err != nil {
 		return nil, err
 	}
@@ -17,17 +27,16 @@ func (s *Settings) TrustedRoots() (*x509.CertPool, error) {
 	}
 
 	pool := x509.NewCertPool()
-	if s.HasSystem(name) {
-		system, err := x509.SystemCertPool()
+	if withSystem {
+		pool, err = x509.SystemCertPool()
 		if err != nil {
-			return nil, fmt.Errorf("%s: read the system CAs: %w", name, err)
+			return nil, fmt.Errorf("%s: read the system CAs: %w", trustedSetting, err)
 		}
-		pool = system
 	}
 
 	for _, pem := range list {
 		if !pool.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s: a file has no certificate", name)
+			return nil, fmt.Errorf("%s: a file has no certificate", trustedSetting)
 		}
 	}
 	return pool, nil

@@ -30,7 +30,7 @@ var upstreamKeys = []Key{
 		Kind:        PEMs,
 		Default:     "system",
 		Planes:      BothPlanes,
-		Description: "CAs that verify upstreams and servers that plugins call; system means the system CAs.",
+		Description: "CAs that verify upstreams and servers that plugins call, in addition to the system CAs. For the control plane, proxy_server and Kong's database, the system CAs count only if this lists system.",
 	},
 	{
 		Name:        "nginx_proxy_lua_ssl_trusted_certificate",
@@ -66,7 +66,7 @@ var upstreamKeys = []Key{
 		Also:        []string{"nginx_http_proxy_ssl_trusted_certificate"},
 		Kind:        PEM,
 		Planes:      DataPlane,
-		Description: "CAs for upstreams whose service specifies none. Defaults to lua_ssl_trusted_certificate.",
+		Description: "CAs for upstreams whose service specifies none, in place of lua_ssl_trusted_certificate and the system CAs.",
 	},
 	{
 		Name:        "client_ssl",

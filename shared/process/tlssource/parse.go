@@ -93,12 +93,20 @@ func (f *Files) ClientCAs(s *settings.Settings, servers ...settings.Server) erro
 	return nil
 }
 
-// trustedRoots returns the CAs of lua_ssl_trusted_certificate, or nil for the system CAs.
+// trustedRoots follows the files of [settings.Settings.TrustedRoots], and returns those CAs.
 func (f *Files) trustedRoots() (*x509.CertPool, error) {
 	if _, err := f.CAs(trustedSetting); err != nil {
 		return nil, err
 	}
 	return f.settings.TrustedRoots()
+}
+
+// ClusterRoots follows the files of [settings.Settings.ClusterRoots], and returns those CAs.
+func (f *Files) ClusterRoots() (*x509.CertPool, error) {
+	if _, err := f.CAs(trustedSetting); err != nil {
+		return nil, err
+	}
+	return f.settings.ClusterRoots()
 }
 
 // FollowTrustedRoots follows lua_ssl_trusted_certificate. The function that it returns gives the current
@@ -161,7 +169,7 @@ func (f *Files) ClusterIdentity(checkNames bool) (*clustertls.Identity, error) {
 		return nil, errors.New("cluster_ca_cert: must be set when cluster_mtls is pki")
 	}
 	if id.Authorities == nil { // as in Kong
-		if id.Authorities, err = f.trustedRoots(); err != nil {
+		if id.Authorities, err = f.ClusterRoots(); err != nil {
 			return nil, err
 		}
 	}

@@ -160,9 +160,12 @@ func TestChangedTrustedRootsNeedRestart(t *testing.T) {
 	set := newSet(t, "--lua_ssl_trusted_certificate", file)
 	roots, err := set.FollowTrustedRoots("plugins")
 	check(t, err, set.Reload(), write(file, second.PEM))
+	renewed, err := x509.SystemCertPool()
+	check(t, err)
+	renewed.AddCert(second.Leaf)
 	for range 2 {
 		const want = "lua_ssl_trusted_certificate: the changed CAs apply to plugins only after a restart"
-		if err := set.Reload(); err == nil || err.Error() != want || !roots().Equal(second.Pool()) {
+		if err := set.Reload(); err == nil || err.Error() != want || !roots().Equal(renewed) {
 			t.Errorf("Reload() = %v, want the new CA and %q", err, want)
 		}
 	}

@@ -3,7 +3,6 @@ package redis
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"net"
@@ -40,12 +39,7 @@ func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, er
 		if err != nil {
 			return nil, err
 		}
-		conn := tls.Client(plain, verification.Config(name, d.roots))
-		if err := conn.HandshakeContext(ctx); err != nil {
-			_ = plain.Close()
-			return nil, err
-		}
-		return conn, nil
+		return tlsclient.Handshake(ctx, plain, verification.Config(name, d.roots))
 	}
 
 	conn, err := handshake(name)
@@ -58,11 +52,13 @@ func (d dialer) dial(ctx context.Context, network, address string) (net.Conn, er
 // serverNames returns the name to verify a server's certificate against, and an optional fallback name.
 func (d dialer) serverNames(address string) (name, fallback string) {
 	host, _, _ := net.SplitHostPort(address) // go-redis always passes host:port
+	configured := d.addresses()
+	first, _, _ := net.SplitHostPort(configured[0])
 	switch {
-	case len(d.SentinelNodes) > 0 && d.ServerName != "" && slices.Contains(d.addresses(), address):
+	case len(d.SentinelNodes) > 0 && d.ServerName != "" && slices.Contains(configured, address):
 		fallback = host // server_name may apply only to the master
-	case len(d.ClusterNodes) > 0 && d.ServerName == "" && net.ParseIP(host) != nil && net.ParseIP(d.ClusterNodes[0].IP) == nil:
-		fallback = d.ClusterNodes[0].IP // a Cluster behind one DNS name announces its nodes by IP
+	case d.ServerName == "" && net.ParseIP(host) != nil && net.ParseIP(first) == nil:
+		fallback = first // Sentinels or a Cluster behind one DNS name announce their servers by IP
 	}
 	return cmp.Or(d.ServerName, host), fallback
 }

@@ -66,8 +66,10 @@ func TestTLSVerifiesEachServerByItsOwnName(t *testing.T) {
 		ok           bool
 	}{
 		{"127.0.0.1", "", true},
-		{"localhost", "", false},
-		{"localhost", `,"ssl_verify":false`, true},
+		{"localhost", "", true}, // the Sentinel's name
+		{"other.test", "", false},
+		{"localhost", `,"server_name":"redis.test"`, false},
+		{"other.test", `,"ssl_verify":false`, true},
 		{"redis.test", `,"server_name":"redis.test"`, true},
 		{"127.0.0.1", `,"server_name":"redis.test"`, false},
 	} {

@@ -101,9 +101,8 @@ func (s *dispatcher) dialTLS(ctx context.Context, network, address string) (net.
 	target, _ := ctx.Value(dialTargetKey{}).(dialTarget)
 	ctx, cancel := context.WithTimeout(ctx, timeoutOrDefault(s.r.o.ConnectTimeout))
 	defer cancel()
-	conn := tls.Client(plain, s.r.verification().Config(target.serverName, s.r.o.Roots))
-	if err := conn.HandshakeContext(ctx); err != nil {
-		_ = plain.Close()
+	conn, err := tlsclient.Handshake(ctx, plain, s.r.verification().Config(target.serverName, s.r.o.Roots))
+	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
 	return conn, nil

@@ -78,17 +78,16 @@ func newHCV(v *Vaults, config []byte) (backend, error) {
 		return nil, err
 	}
 
-	tlsConfig := &tls.Config{RootCAs: v.o.TrustedRoots, InsecureSkipVerify: !h.Verify} //nolint:gosec // follows ssl_verify
+	transport := dial.NewTransport(0)
+	verification(h.Verify).Secure(transport, v.o.TrustedRoots)
 	if h.AuthMethod == "cert" {
 		pair, err := pemdata.KeyPair(h.Cert, h.CertKey)
 		if err != nil {
 			return nil, fmt.Errorf("cert_auth_cert: %w", err)
 		}
-		tlsConfig.Certificates = []tls.Certificate{pair}
+		transport.TLSClientConfig.Certificates = []tls.Certificate{pair}
 	}
 
-	transport := dial.NewTransport(0)
-	transport.TLSClientConfig = tlsConfig
 	transport.IdleConnTimeout = time.Minute
 	h.http = classifying(dial.NewClient(verification(h.Verify).Transport(transport), 0))
 	h.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // the Vault client follows a standby's redirect itself

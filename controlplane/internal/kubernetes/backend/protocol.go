@@ -106,7 +106,7 @@ func applyProtocol(v *graph.View, s *corev1.Service, port corev1.ServicePort, o 
 		if o.isFromIngressNginx() {
 			skipVerification(v, fields)
 		}
-		return o.TLS.apply(v, fields)
+		return o.TLS.apply(v, s, fields)
 	}
 	if err := applyTLSPolicy(v, policy, fields); err != nil {
 		return kinds.BackendTLSPolicy.Ref(policy).Blamef("BackendTLSPolicy %s: %w", policy.Name, err)

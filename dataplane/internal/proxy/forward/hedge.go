@@ -145,6 +145,7 @@ func (u *Call) newHedgeAttempt(ctx context.Context, x *pdk.Exchange) (*hedgeAtte
 	up.Scheme = strings.Clone(up.Scheme)
 	up.Host = strings.Clone(up.Host)
 	up.HostHeader = strings.Clone(hostHeader)
+	up.OpenHost = strings.Clone(up.OpenHost)
 	up.Method = strings.Clone(up.Method)
 	up.Path = strings.Clone(up.Path)
 	up.RawQuery = strings.Clone(up.RawQuery)

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/requestlog"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -147,7 +146,7 @@ func (u *Call) sentHost(x *pdk.Exchange) string { return cmp.Or(x.Upstream.HostH
 // isClientHost reports whether host was sent because of preserve_host.
 func (u *Call) isClientHost(x *pdk.Exchange, host string) bool {
 	asReceived := host == x.Request.Host || (u.stream && host == x.Request.SNI)
-	return u.hostFixed && u.Route.ClientHost != plan.HostReplaced && asReceived
+	return u.hostFixed && u.Route.ClientHost.IsPreserved() && asReceived
 }
 
 // hostOrigin says what chose sentHost.

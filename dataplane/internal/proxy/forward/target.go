@@ -161,7 +161,7 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 		key = x.Text.Concat("via ", f.Plain, " ", f.Secure, " ", f.Authorization, " ", strconv.FormatBool(u.call.Upgrade), " ", address)
 	}
 
-	var serverName, ownName string
+	var names plan.ServerNames
 	var client *balancer.ClientCertificate
 	settings := s.TLS
 	schemeChanged := up.Scheme != s.Entity.Scheme()
@@ -169,17 +169,8 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 		settings = u.Plan.TLS(s, up.Scheme) // a plugin chose the scheme
 	}
 	if settings != nil {
-		serverName = s.Entity.TLSServerName
-		if serverName == "" {
-			serverName, _ = expression.SplitHost(up.HostHeader)
-			if u.isClientHost(x, up.HostHeader) {
-				ownName = u.ownName(up, peer)
-			}
-		}
-		key = x.Text.Concat(key, " ", serverName)
-		if ownName != "" {
-			key = x.Text.Concat(key, " for ", ownName, " ", strconv.Itoa(int(u.Route.ClientHost)))
-		}
+		names = u.serverNames(x, up, peer)
+		key = x.Text.Concat(key, " ", names.Sent, " ", names.Target, " ", names.Host, " ", strconv.Itoa(int(names.Origin)))
 		if u.balanced != nil && u.balanced.Client != nil && s.Entity.ClientCertificate == nil {
 			client = u.balanced.Client
 			key = x.Text.Concat(key, " ", client.ID)
@@ -202,18 +193,33 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 		return e
 	}
 	return s.Endpoints.Get(key, func() *transport.Endpoint {
-		settings := settings.WithClientCertificate(client).WithOverrides(up).WithOwnName(strings.Clone(ownName), u.Route.ClientHost)
-		return u.newEndpoint(settings, up.Scheme, address, strings.Clone(serverName), http2)
+		settings := settings.WithClientCertificate(client).WithOverrides(up).WithNames(names)
+		return u.newEndpoint(settings, up.Scheme, address, strings.Clone(names.Sent), http2)
 	})
 }
 
-// ownName returns the server name that a peer would get without preserve_host.
-func (u *Call) ownName(up *pdk.Upstream, peer balancer.Peer) string {
-	if u.balanced == nil {
-		return up.Host
+// serverNames returns the names that a TLS call to peer goes by.
+func (u *Call) serverNames(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer) plan.ServerNames {
+	if name := u.Route.Service.Entity.TLSServerName; name != "" {
+		return plan.ServerNames{Sent: name}
 	}
-	name, _ := expression.SplitHost(u.balanced.Entity.HostHeader)
-	return cmp.Or(name, peer.Host)
+
+	names := plan.ServerNames{Target: up.Host, Host: up.Host}
+	names.Sent, _ = expression.SplitHost(up.HostHeader)
+	if u.balanced != nil {
+		configured, _ := expression.SplitHost(u.balanced.Entity.HostHeader)
+		names.Target = cmp.Or(configured, peer.Host)
+	}
+
+	isOpen := u.hostFixed && up.HostHeader == up.OpenHost
+	isListed := u.Route.ClientHost.IsListed() && pdk.EqualFold(names.Sent, pdk.HostName(x.Request.Host))
+	switch {
+	case isOpen && !isListed:
+		names.Origin = plan.OpenHost
+	case isOpen, u.isClientHost(x, up.HostHeader):
+		names.Origin = plan.ListedHost
+	}
+	return names
 }
 
 func (u *Call) newEndpoint(settings *plan.UpstreamTLS, scheme, address, serverName string, http2 bool) *transport.Endpoint {

@@ -27,6 +27,7 @@ type requestCopy struct {
 	client          netip.AddrPort
 	id, workspace   string
 	method, host    string
+	openHost        string
 	path, query     string
 	base            string // the path of the request's service
 	proto           int
@@ -70,6 +71,7 @@ func (m *Pool) copyRequest(x *pdk.Exchange, from Origin, services []*plan.Servic
 	c.id = strings.Clone(x.ID)
 	c.method = strings.Clone(up.Method)
 	c.host = strings.Clone(up.HostHeader)
+	c.openHost = strings.Clone(up.OpenHost)
 	c.path = strings.Clone(up.Path)
 	c.query = strings.Clone(up.RawQuery)
 	cloneFields(&c.header, &q.Header)

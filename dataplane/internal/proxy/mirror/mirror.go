@@ -178,6 +178,7 @@ func (c *requestCopy) newExchange(s *plan.Service) *pdk.Exchange {
 	up.Host = s.Entity.Host
 	up.Port = s.Entity.Port
 	up.HostHeader = c.host
+	up.OpenHost = c.openHost
 	up.Method = c.method
 	up.Path = c.path
 	up.RawQuery = c.query

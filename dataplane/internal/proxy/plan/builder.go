@@ -114,7 +114,7 @@ func (b *Builder) empty() *Plan {
 		p.tables[kind] = newTable(s)
 	}
 	p.tls, _ = b.upstreamTLS(p, &entity.Service{Protocol: "https"}) // cannot fail: the service refers to no certificates
-	p.tls.plainService = true
+	p.tls.advice = plainServiceAdvice
 	return p
 }
 
@@ -206,6 +206,8 @@ type buildState struct {
 	full      bool
 	// portsBuilt is set once the build has compiled the listeners, and portsChanged once it has called Sockets.SetPorts.
 	portsBuilt, portsChanged bool
+	// builtServices is the result of buildServices. It is nil in a draft.
+	builtServices map[string]struct{}
 	// affected is the result of affectedRoutes.
 	affected []change
 	// changes holds the changes by kind, at most one per id.
@@ -262,6 +264,7 @@ func (n *buildState) build(u config.Update) *Plan {
 	n.buildCertificateRequests(p)
 	n.buildFilters(p)
 	services := n.buildServices(p)
+	n.builtServices = services
 	n.buildRoutes(p, services)
 	n.buildUpstreams(p)
 	n.buildPorts(p)

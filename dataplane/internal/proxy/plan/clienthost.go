@@ -5,33 +5,45 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// ClientHost says whether a route sends the client's host upstream (preserve_host), and whether that name may
-// identify a TLS upstream. The host of a stream is its SNI.
+// ClientHost says what a route does with the client's host. The host of a stream is its SNI. It is a bit set so
+// that a Route fits in one cache line.
 type ClientHost uint8
 
 const (
-	// HostReplaced is for a route without preserve_host.
-	HostReplaced ClientHost = iota
-	// AnyHost means that the client may have chosen any name. Whoever can intercept the upstream connection could
-	// choose one for which they have a public certificate, and so get the credentials that plugins add.
-	AnyHost
-	// ListedHost means that the route matches only names that an operator has written.
-	ListedHost
+	hostPreserved ClientHost = 1 << iota
+	hostListed
 )
 
-// clientHostOf classifies a route to s, which may be nil.
-func clientHostOf(traffic trafficKind, r *entity.Route, s *Service) ClientHost {
-	if !r.PreserveHost {
-		return HostReplaced
+// IsPreserved reports whether the route sends the client's host upstream (preserve_host).
+func (c ClientHost) IsPreserved() bool { return c&hostPreserved != 0 }
+
+// IsListed reports whether the route matches only hosts that an operator has written.
+func (c ClientHost) IsListed() bool { return c&hostListed != 0 }
+
+// Apply sets the Host header of a route with preserve_host.
+func (c ClientHost) Apply(up *pdk.Upstream, host string) {
+	if !c.IsPreserved() {
+		return
 	}
-	if s == nil || s.TLS == nil { // not worth compiling an expression
-		return AnyHost
+	up.HostHeader = host
+	if !c.IsListed() {
+		up.OpenHost = host
+	}
+}
+
+// clientHostOf classifies a route to s, which may be nil.
+func clientHostOf(traffic trafficKind, r *entity.Route, s *Service) (c ClientHost) {
+	if r.PreserveHost {
+		c = hostPreserved
 	}
 
 	names := r.Hosts
 	switch {
+	case r.Expression != "" && (s == nil || s.TLS == nil): // not worth compiling
+		return c
 	case r.Expression != "":
 		names = hostsOfExpression(r.Expression)
 	case traffic == streams:
@@ -39,7 +51,7 @@ func clientHostOf(traffic trafficKind, r *entity.Route, s *Service) ClientHost {
 	}
 	isOpen := func(name string) bool { return strings.HasSuffix(name, "*") || strings.Contains(name, "*:") } // example.* has many owners
 	if len(names) == 0 || slices.ContainsFunc(names, isOpen) {
-		return AnyHost
+		return c
 	}
-	return ListedHost
+	return c | hostListed
 }

@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"encoding/hex"
 	"fmt"
-	"slices"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/base/pemdata"
@@ -26,84 +25,30 @@ type UpstreamTLS struct {
 	config *tls.Config
 	// verify enables verification of the server certificate.
 	// roots holds the trusted CAs; nil means those that defaultRoots returns.
-	// depth is the maximum chain depth, or -1 for no limit.
+	// depth is the maximum chain depth, or nil for no limit.
 	verify       bool
 	roots        *x509.CertPool
 	defaultRoots func() *x509.CertPool
-	depth        int
-	sans         tlsclient.AltNames
-	// onlySANs is set if the server name does not identify the server.
-	onlySANs bool
+	depth        *int
+	// serverName and sans are the service's tls_server_name and tls_sans.
+	serverName string
+	sans       tlsclient.AltNames
+	// names are those of one call. See WithNames.
+	names ServerNames
 	// alwaysVerify prevents plugins from disabling verification.
 	alwaysVerify bool
-	// ownName also identifies the server, or with onlyOwnName does so in place of the server name. See WithOwnName.
-	ownName     string
-	onlyOwnName bool
-	// plainService is set if the service's protocol has no TLS, so that it cannot have TLS fields.
-	// byPlugin is set if a plugin has decided on verify.
-	plainService, byPlugin bool
+	// advice names the fields that resolve a refused certificate.
+	advice tlsclient.Verification
 }
 
 // Config returns a new TLS client config for a server name.
 func (u *UpstreamTLS) Config(serverName string) *tls.Config {
+	names := u.names
+	names.Sent = serverName
 	c := u.config.Clone()
 	c.ServerName = serverName
-	c.VerifyConnection = u.verification().Checking(func(state *tls.ConnectionState) error { return u.check(state, serverName) })
+	c.VerifyConnection = u.verification().Checking(func(state *tls.ConnectionState) error { return u.identity(names).Verify(state) })
 	return c
-}
-
-// check verifies the certificate of a server that was sent serverName.
-func (u *UpstreamTLS) check(state *tls.ConnectionState, serverName string) error {
-	roots := u.roots
-	if roots == nil && u.defaultRoots != nil {
-		roots = u.defaultRoots()
-	}
-
-	switch {
-	case u.onlySANs:
-		return tlsclient.VerifyAltNames(state, u.sans, roots, u.depth)
-	case u.onlyOwnName:
-		return tlsclient.VerifyAny(state, u.ownName, u.sans, roots, u.depth)
-	}
-	others := u.sans
-	if u.ownName != "" {
-		others.DNSNames = append(slices.Clip(others.DNSNames), u.ownName)
-	}
-	return tlsclient.VerifyAny(state, serverName, others, roots, u.depth)
-}
-
-// verification names the fields that resolve a refused certificate.
-func (u *UpstreamTLS) verification() tlsclient.Verification {
-	v := tlsclient.Verification{Skip: !u.verify, Field: "tls_verify", NameField: "tls_server_name", CAs: "ca_certificates"}
-	if u.plainService {
-		v.Field = "the service's protocol to https and tls_verify"
-		v.NameField = ""
-		v.CAs = ""
-	}
-	if u.onlyOwnName && !u.plainService {
-		v.NameField = "tls_server_name or the route's hosts"
-	}
-	if u.byPlugin {
-		v.Field = "the plugin's https_verify"
-	}
-	if u.alwaysVerify {
-		v.Field = ""
-	}
-	return v
-}
-
-// WithOwnName returns u for a call whose server name is the client's host. ownName is the name that the configuration
-// gives the target, and always identifies it. The client's host does too if the route lists it, or if only the
-// service's own CAs are trusted. It returns u unchanged if ownName is "".
-func (u *UpstreamTLS) WithOwnName(ownName string, host ClientHost) *UpstreamTLS {
-	if u == nil || ownName == "" || !u.verify {
-		return u
-	}
-	out := *u
-	out.ownName = ownName
-	out.onlyOwnName = host != ListedHost && u.roots == nil
-	out.ID = fmt.Sprint(u.ID, " for ", ownName, " ", out.onlyOwnName)
-	return &out
 }
 
 // TLSOverrideKey returns a key that identifies a plugin's overrides of the TLS settings, or "" if there
@@ -145,10 +90,11 @@ func (u *UpstreamTLS) WithOverrides(up *pdk.Upstream) *UpstreamTLS {
 	out := *u
 	if up.TLSVerify != nil {
 		out.verify = *up.TLSVerify || u.alwaysVerify
-		out.byPlugin = true
+		out.advice.Field = "the plugin's https_verify"
+		out.advice.Off = ""
 	}
 	if up.TLSVerifyDepth != nil {
-		out.depth = *up.TLSVerifyDepth
+		out.depth = new(*up.TLSVerifyDepth)
 	}
 
 	if up.TLSRoots != nil {
@@ -219,20 +165,18 @@ func (b *Builder) upstreamTLS(p *Plan, s *entity.Service) (*UpstreamTLS, error) 
 		verify:       verify,
 		roots:        roots,
 		defaultRoots: b.options.TrustedRoots,
-		depth:        -1,
+		depth:        cmp.Or(s.TLSVerifyDepth, b.options.VerifyDepth),
+		serverName:   s.TLSServerName,
 		alwaysVerify: b.options.AlwaysVerify,
-	}
-	if depth := cmp.Or(s.TLSVerifyDepth, b.options.VerifyDepth); depth != nil {
-		u.depth = *depth
+		advice:       adviceFor(s),
 	}
 	if s.TLSSANs != nil {
 		u.sans = tlsclient.AltNames(*s.TLSSANs)
-		u.onlySANs = s.TLSServerName != ""
-		_, _ = fmt.Fprintf(id, " sans %q %v", u.sans, u.onlySANs)
 	}
-	if verify {
-		_, _ = fmt.Fprintf(id, " depth %d", u.depth)
+	if u.depth != nil {
+		_, _ = fmt.Fprintf(id, " depth %d", *u.depth)
 	}
+	_, _ = fmt.Fprintf(id, " names %q %q advice %v", u.serverName, u.sans, u.advice) // a pool's errors have the advice
 
 	client := b.options.ClientCertificate
 	if s.ClientCertificate != nil {

@@ -38,6 +38,7 @@ func (n *buildState) affectedUpstreams(p *Plan) map[string]struct{} {
 			ids[u.ID] = struct{}{}
 		}
 	}
+	n.addProbedUpstreams(p, ids)
 	return ids
 }
 
@@ -62,9 +63,10 @@ func (n *buildState) buildUpstreams(p *Plan) {
 		}
 	}
 
+	probed := probedServices(p, ids)
 	for id := range ids {
 		if e := getEntity[entity.Upstream](p, "upstreams", id); e != nil {
-			view := n.buildUpstream(p, id, e)
+			view := n.buildUpstream(p, id, e, probed[upstreamName{p.workspaceOf("upstreams", id), e.Name}])
 			edit(p.workspaceOf("upstreams", id)).Set(e.Name, view)
 		}
 	}
@@ -79,7 +81,7 @@ func (n *buildState) buildUpstreams(p *Plan) {
 }
 
 // buildUpstream returns the balancer's view of one upstream.
-func (n *buildState) buildUpstream(p *Plan, id string, e *entity.Upstream) *balancer.Upstream {
+func (n *buildState) buildUpstream(p *Plan, id string, e *entity.Upstream, services []balancer.ServiceTLS) *balancer.Upstream {
 	n.holds.unbuilt.Delete("upstreams/" + id)
 	targets := entitiesReferringTo[entity.Target](p, "targets", "upstream", id)
 
@@ -94,7 +96,7 @@ func (n *buildState) buildUpstream(p *Plan, id string, e *entity.Upstream) *bala
 		}
 	}
 
-	return n.b.options.Balancer.Upstream(e, targets, marksOf(p, targets), client)
+	return n.b.options.Balancer.Upstream(e, targets, marksOf(p, targets), client, services...)
 }
 
 // marksOf returns the health marks that operators set on the targets.

@@ -95,8 +95,9 @@ func (l List) TrustsSender(q *pdk.Request) bool {
 func (l List) AdmitClient(x *pdk.Exchange) {
 	n := l.nginx()
 	host := n.resolveClient(x)
-	if x.Upstream.HostHeader == x.Request.Host {
+	if x.Upstream.HostHeader == x.Request.Host && host != x.Request.Host {
 		x.Upstream.HostHeader = host
+		x.Upstream.OpenHost = host
 	}
 	x.Request.AnyUpgrade = true
 	if !x.Exited() && n.blocks(&x.Request) {

@@ -56,9 +56,7 @@ func (s *Search) ApplyToStream(x *pdk.Exchange, route *plan.Route) {
 	case e.Protocol == "tls" && !s.IsTLSPassthrough(x):
 		up.Scheme = "tls"
 	}
-	if route.ClientHost != plan.HostReplaced {
-		up.HostHeader = x.Request.SNI
-	}
+	route.ClientHost.Apply(up, x.Request.SNI)
 }
 
 // IsTLSPassthrough reports whether the upstream, rather than the gateway, terminates the client's TLS.

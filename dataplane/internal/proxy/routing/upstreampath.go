@@ -40,9 +40,7 @@ func prepareUpstreamRequest(x *pdk.Exchange, route *plan.Route, prefix string, l
 	}
 
 	up.Path = urlpath.Escape(UpstreamPath(&x.Text, base, q.Path, x.MatchedPrefix, route.StripPath, route.PathV1))
-	if route.ClientHost != plan.HostReplaced {
-		up.HostHeader = q.Host
-	}
+	route.ClientHost.Apply(up, q.Host)
 	if route.Chain.Rules != nil {
 		rewrite(x, route, base, log)
 	}

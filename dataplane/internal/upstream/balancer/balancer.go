@@ -40,7 +40,8 @@ type Options struct {
 	Resolver *resolver.Resolver
 	// Labels are the node's labels, matched against an upstream's zone_label.
 	Labels map[string]string
-	// TrustedRoots returns the current CAs for active health checks; nil, or a nil pool, means the system CAs.
+	// TrustedRoots returns the current CAs for the active checks of an upstream without a TLS service.
+	// Nil, or a nil pool, means the system CAs.
 	TrustedRoots func() *x509.CertPool
 	// ClientCertificate is presented by health checks if the upstream has none. It may be nil.
 	ClientCertificate *ClientCertificate

@@ -19,8 +19,8 @@ type sharedUpstreamState struct {
 	epoch  atomic.Uint64
 	cursor atomic.Uint64 // round-robin position
 	limit  limiter
-	// config is the newest version of the entity. Only its checks can change the health of an address.
-	config atomic.Pointer[entity.Upstream]
+	// config is the newest version of the upstream. Only its checks can change the health of an address.
+	config atomic.Pointer[Upstream]
 	// warm is set once the upstream has its initial addresses. Only those added later get a slow start.
 	warm atomic.Bool
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -30,14 +29,12 @@ import (
 
 // prober runs the active health checks of one version of an upstream.
 type prober struct {
-	client  *http.Client
-	tls     *tls.Config
-	verify  bool
-	roots   func() *x509.CertPool
-	limit   int32
-	running atomic.Int32
-	ctx     context.Context //nolint:containedctx // the view's lifetime
-	stop    context.CancelFunc
+	tls      *tls.Config
+	services []ServiceTLS // at least one
+	limit    int32
+	running  atomic.Int32
+	ctx      context.Context //nolint:containedctx // the view's lifetime
+	stop     context.CancelFunc
 }
 
 // hasActiveChecks reports whether an upstream enables active checks.
@@ -50,9 +47,9 @@ const defaultConcurrency = 10
 
 func newProber(u *Upstream, o *Options) *prober {
 	c := &u.Entity.HealthChecks.Active
-	p := &prober{limit: defaultConcurrency, tls: tlsclient.Config(), verify: c.HTTPSVerifyCertificate, roots: o.TrustedRoots}
-	if p.roots == nil {
-		p.roots = func() *x509.CertPool { return nil }
+	p := &prober{limit: defaultConcurrency, tls: tlsclient.Config(), services: u.services}
+	if len(p.services) == 0 {
+		p.services = []ServiceTLS{defaultService(u.Entity.Name, o.TrustedRoots)}
 	}
 	if c.Concurrency > 0 {
 		p.limit = int32(min(c.Concurrency, 1<<30))
@@ -60,30 +57,20 @@ func newProber(u *Upstream, o *Options) *prober {
 	if client := cmp.Or(u.Client, o.ClientCertificate); client != nil {
 		client.ApplyTo(p.tls)
 	}
-	p.client = p.newClient(c.HTTPSSNI)
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	return p
 }
 
-// newClient returns an HTTP client that expects a certificate for server.
-func (p *prober) newClient(server string) *http.Client {
+// newProbeClient returns an HTTP client for one probe.
+func newProbeClient(config *tls.Config) *http.Client {
 	t := dial.NewTransport(0)
 	t.DisableKeepAlives = true
 	t.DisableCompression = true
 	t.MaxResponseHeaderBytes = 64 << 10
-	t.TLSClientConfig = p.config(server)
+	t.TLSClientConfig = config
 	client := dial.NewClient(t, 0)
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return client
-}
-
-// config returns the TLS config for the named server.
-func (p *prober) config(server string) *tls.Config {
-	c := p.tls.Clone()
-	c.ServerName = server
-	verification := tlsclient.Verification{Skip: !p.verify, Field: "https_verify_certificate", NameField: "https_sni"}
-	c.VerifyConnection = verification.Checking(func(state *tls.ConnectionState) error { return tlsclient.Verify(state, server, p.roots(), -1) })
-	return c
 }
 
 // tryAcquire reserves a probe slot. It reports false if the concurrency limit is reached.
@@ -169,11 +156,11 @@ func (p *prober) probe(ctx context.Context, u *Upstream, s *addressState) (code 
 		req.Host = host
 	}
 
-	client := p.client
-	if c.Type == "https" && c.HTTPSSNI == "" {
-		client = p.newClient(u.probeServerName(s))
+	var config *tls.Config
+	if c.Type == "https" {
+		config = p.config(c, u.probeServerName(s))
 	}
-	resp, err := client.Do(req)
+	resp, err := newProbeClient(config).Do(req)
 	if err != nil {
 		return 0, err
 	}
@@ -185,8 +172,8 @@ func (p *prober) probe(ctx context.Context, u *Upstream, s *addressState) (code 
 func (p *prober) probeGRPC(ctx context.Context, c *entity.ActiveCheck, u *Upstream, s *addressState) (int, error) {
 	transport := insecure.NewCredentials()
 	if c.Type == "grpcs" {
-		name := cmp.Or(c.HTTPSSNI, u.probeServerName(s))
-		config := p.config(name)
+		config := p.config(c, u.probeServerName(s))
+		name := config.ServerName
 		config.ServerName = "" // gRPC refuses one that differs from the authority
 		transport = namedCredentials{credentials.NewTLS(config), name}
 	}
@@ -259,7 +246,7 @@ func unhealthyStatus(c *entity.ActiveCheck) int {
 	return 0
 }
 
-// probeServerName returns the name that a target's certificate must match.
+// probeServerName returns the name that requests call a target by.
 func (u *Upstream) probeServerName(s *addressState) string {
 	if u.Entity.HostHeader == "" {
 		return u.targetHostName(s)

@@ -11,7 +11,11 @@ import (
 
 // sameCheck reports whether two versions of an upstream agree on the check behind a cause of health
 // changes. A manual mark depends on no check.
-func sameCheck(a, b *entity.Upstream, cause string) bool {
+func sameCheck(u, v *Upstream, cause string) bool {
+	if cause == byChecks && !sameServices(u, v) {
+		return false
+	}
+	a, b := u.Entity, v.Entity
 	if a == b {
 		return true
 	}
@@ -27,11 +31,16 @@ func sameCheck(a, b *entity.Upstream, cause string) bool {
 }
 
 // sameCriteria is like sameCheck, but ignores the pace of probes, on which no verdict depends.
-func sameCriteria(a, b *entity.Upstream, cause string) bool {
+func sameCriteria(u, v *Upstream, cause string) bool {
 	if cause == byChecks {
-		return reflect.DeepEqual(withoutPace(a.HealthChecks.Active), withoutPace(b.HealthChecks.Active))
+		return sameServices(u, v) && reflect.DeepEqual(withoutPace(u.Entity.HealthChecks.Active), withoutPace(v.Entity.HealthChecks.Active))
 	}
-	return sameCheck(a, b, cause)
+	return sameCheck(u, v, cause)
+}
+
+// sameServices reports whether the probes of two versions of an upstream verify by the same services' settings.
+func sameServices(u, v *Upstream) bool {
+	return slices.EqualFunc(u.services, v.services, func(a, b ServiceTLS) bool { return a.ID == b.ID })
 }
 
 // withoutPace drops the concurrency, and reduces each interval to whether its probes are on.
@@ -49,7 +58,7 @@ func withoutPace(c entity.ActiveCheck) entity.ActiveCheck {
 // isCheckCurrent reports whether one of u's checks is still configured. Requests and probes can outlive it.
 func (u *Upstream) isCheckCurrent(cause string) bool {
 	newest := u.group.config.Load()
-	return newest == nil || sameCheck(u.Entity, newest, cause)
+	return newest == nil || sameCheck(u, newest, cause)
 }
 
 // configureGroup applies u's limits and checks to the shared state, and releases the verdicts of the
@@ -57,16 +66,16 @@ func (u *Upstream) isCheckCurrent(cause string) bool {
 func (u *Upstream) configureGroup() {
 	g := u.group
 	g.limit.configure(u.Entity.Limits)
-	before := g.config.Swap(u.Entity)
+	before := g.config.Swap(u)
 	if before == nil {
 		return
 	}
 	for _, cause := range []string{byChecks, byTraffic, byOutliers} {
-		if !sameCriteria(before, u.Entity, cause) {
+		if !sameCriteria(before, u, cause) {
 			u.releaseVerdicts(cause)
 		}
 	}
-	if !sameCheck(before, u.Entity, byChecks) {
+	if !sameCheck(before, u, byChecks) {
 		g.b.checker.expedite(g)
 	}
 }

@@ -23,6 +23,7 @@ type Upstream struct {
 	Client *ClientCertificate
 
 	group     *sharedUpstreamState
+	services  []ServiceTLS
 	algorithm algorithm
 	passive   bool // passive checks or outlier detection are enabled
 	checks    bool // active checks are enabled
@@ -73,11 +74,14 @@ type address struct {
 }
 
 // Upstream creates an immutable view of an upstream and its targets. marks are the targets' manual
-// health marks. client is the upstream's own certificate, or nil.
-func (b *Balancer) Upstream(u *entity.Upstream, targets []*entity.Target, marks []*entity.TargetMark, client *ClientCertificate) *Upstream {
+// health marks. client is the upstream's own certificate, or nil. services are those whose host is the upstream.
+func (b *Balancer) Upstream(
+	u *entity.Upstream, targets []*entity.Target, marks []*entity.TargetMark, client *ClientCertificate, services ...ServiceTLS,
+) *Upstream {
 	view := &Upstream{
 		Entity:    u,
 		Client:    client,
+		services:  services,
 		algorithm: algorithmOf(u),
 		passive:   hasPassiveChecks(u) || u.OutlierDetection != nil,
 		checks:    hasActiveChecks(u),

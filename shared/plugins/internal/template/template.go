@@ -70,6 +70,16 @@ func Parse(text string, scripts *[]string) (*Template, error) {
 	return t, nil
 }
 
+// FixesDomain reports whether a template for a host leaves no choice of its domain, as "$(headers.tenant).example.com" does.
+func (t *Template) FixesDomain() bool {
+	if len(t.parts) == 0 {
+		return true
+	}
+	end := t.parts[len(t.parts)-1].text
+	isLiteral := len(t.parts) == 1 && end != ""
+	return isLiteral || strings.Contains(end, ".")
+}
+
 // parsePart parses the expression that follows "$(". If a simple expression is not valid Lua, as with
 // "CORP\guest", its backslashes stand for themselves.
 func parsePart(text string, scripts *[]string) (part templatePart, rest string, err error) {

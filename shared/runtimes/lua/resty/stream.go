@@ -59,17 +59,14 @@ func udpMethods() socketMethods {
 // also pass CAs, a client certificate and its key, all in PEM. Only false turns verification off.
 func sslHandshake(s *socket, l *glua.LState) int {
 	verify := l.Get(4) != glua.LFalse || s.library.options.AlwaysVerify
-	config := &tls.Config{
-		ServerName:         cmp.Or(l.ToString(3), s.host),
-		RootCAs:            s.library.options.Roots,
-		InsecureSkipVerify: !verify, //nolint:gosec // the Lua caller chooses
-	}
-	config.Certificates = s.certificates
-
+	roots := s.library.options.Roots
 	if cas := l.ToString(6); cas != "" {
-		config.RootCAs = x509.NewCertPool()
-		config.RootCAs.AppendCertsFromPEM(pemdata.Bytes(cas))
+		roots = x509.NewCertPool()
+		roots.AppendCertsFromPEM(pemdata.Bytes(cas))
 	}
+
+	config := tlsclient.ByField("ssl_verify", verify).Config(cmp.Or(l.ToString(3), s.host), roots)
+	config.Certificates = s.certificates
 	if certificate := l.ToString(7); certificate != "" {
 		pair, err := tls.X509KeyPair(pemdata.Bytes(certificate), pemdata.Bytes(bytesArg(l, 8)))
 		if err != nil {
@@ -95,7 +92,7 @@ func sslHandshake(s *socket, l *glua.LState) int {
 	if err := s.runBlockingIO(l, reading|writing, func(*connection) error {
 		return errors.Join(client.SetDeadline(deadline), client.Handshake())
 	}); err != nil {
-		return pushStatus(l, tlsclient.ByField("ssl_verify", verify).Explain(err))
+		return pushStatus(l, err)
 	}
 	c.Conn = client
 	c.verified = verify

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/backend"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -36,7 +37,7 @@ func (r *reader) proxySSL(o *backend.Options) {
 		o.TLS.CASecret = secret
 		o.TLS.VerifyDepth = depth
 		if annotation(r.ing, "proxy-ssl-name") == "" {
-			o.TLS.AltName = "upstream_balancer" // nginx's default is the host of proxy_pass
+			o.TLS.AltName = entity.IngressNginxBackend // nginx's default is the host of proxy_pass
 		}
 	}
 }

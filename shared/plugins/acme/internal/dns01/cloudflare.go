@@ -2,7 +2,6 @@ package dns01
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
@@ -13,6 +12,7 @@ import (
 	"github.com/libdns/cloudflare"
 
 	"github.com/sluice-gateway/sluice/shared/dial"
+	"github.com/sluice-gateway/sluice/shared/dial/tlsclient"
 )
 
 const (
@@ -48,7 +48,7 @@ func (p cloudflareProvider) Remove(ctx context.Context, r Record) error {
 func (p cloudflareProvider) call(do func(*cloudflare.Provider) error) error {
 	transport := dial.NewTransport(10 * time.Second)
 	transport.Proxy = dial.ProxyFromEnvironment
-	transport.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: p.roots}
+	tlsclient.Verification{}.Secure(transport, p.roots)
 	defer transport.CloseIdleConnections()
 
 	client := &cloudflareClient{transport: transport}
