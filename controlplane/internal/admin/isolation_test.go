@@ -10,6 +10,10 @@ func logPluginWithHeader(header string) string {
 	return `{"name":"http-log","config":{"http_endpoint":"http://log.test","headers":{"A":"` + header + `"}}}`
 }
 
+func transformerWithHeader(entry string) string {
+	return `{"name":"request-transformer-advanced","config":{"add":{"headers":["` + entry + `"]}}}`
+}
+
 func TestWorkspaceTokensCannotAccessNodeResources(t *testing.T) {
 	g := newTenants(t, nil)
 	g.wantStatus(201, g.root,
@@ -24,6 +28,10 @@ func TestWorkspaceTokensCannotAccessNodeResources(t *testing.T) {
 		logPluginWithHeader("{vault://theirs/a}"):         "config.headers.A",
 		logPluginWithHeader("{vault://ours/a?prefix=X_}"): "config.headers.A",
 		logPluginWithHeader("{vault://ours/%2e%2e/a}"):    "config.headers.A",
+
+		transformerWithHeader("{vault://env/home}"):      "config.add.headers",
+		transformerWithHeader("{vault://theirs/a}"):      "config.add.headers",
+		transformerWithHeader("a:$(kong.node.get_id())"): "config.add",
 
 		`{"name":"file-log","config":{"path":"/x"}}`:                                                         "config.path",
 		`{"name":"syslog"}`:                                                                                  "config",
@@ -55,6 +63,7 @@ func TestWorkspaceTokensCannotAccessNodeResources(t *testing.T) {
 
 	g.wantStatus(201, g.team,
 		"POST /team/plugins "+logPluginWithHeader("{vault://ours/a?ttl=5}"),
+		"POST /team/plugins "+transformerWithHeader("{vault://ours/a}"),
 		`POST /team/plugins {"name":"grpc-web"}`,
 		`POST /team/plugins {"name":"request-transformer","config":{"add":{"headers":["a:$(headers.b or 'c')"]}}}`,
 		`POST /team/plugins {"name":"aws-lambda","config":{"aws_key":"a","aws_secret":"b"}}`,

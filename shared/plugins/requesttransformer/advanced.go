@@ -93,8 +93,7 @@ func withAnyHeaderName(remove schema.Field) schema.Field {
 	return remove
 }
 
-// withReferences lets each entry of an operation be a vault reference. A reference requires the same permissions as
-// Lua code, because a data plane of version 0.4.0 evaluates the secret as a template.
+// withReferences lets each entry of an operation be a vault reference.
 func withReferences(operation schema.Field) schema.Field {
 	operation.Fields = slices.Clone(operation.Fields)
 	for i, list := range operation.Fields {
@@ -105,10 +104,7 @@ func withReferences(operation schema.Field) schema.Field {
 			operation.Fields[i].Elements = &entry
 		}
 	}
-	return operation.ReachingWhen(schema.ReachEnvironment|schema.ReachAllTraffic, func(config schema.Object) bool {
-		lists, _ := config[operation.Name].(schema.Object)
-		return template.RunsLua(lists) || hasReference(lists)
-	})
+	return operation
 }
 
 // quoteEntry escapes the value of a "name:value" entry, so that as a template it yields itself.
@@ -118,18 +114,6 @@ func quoteEntry(entry string) string {
 		return entry
 	}
 	return name + ":" + strings.ReplaceAll(value, "$(", "$('$(')")
-}
-
-func hasReference(lists schema.Object) bool {
-	for _, list := range lists {
-		entries, _ := list.([]any)
-		for _, entry := range entries {
-			if text, _ := entry.(string); schema.IsReference(text) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // dropUnlisted removes the fields that allow.body omits.
