@@ -2,9 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -101,19 +99,6 @@ func TestUpgradeFromReleasePurgesByFilter(t *testing.T) {
 	r.cutOff()
 	r.cli().must("purge", "--route", "redis")
 	r.want("Miss", "/redis/a")
-}
-
-// A control plane that does not know a filter would purge everything.
-func TestPurgeRefusesUnknownFilters(t *testing.T) {
-	t.Parallel()
-	admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, `{"paths":{"/proxy-cache":{"delete":{}}}}`)
-	}))
-	defer admin.Close()
-	out, err := newCLI(t).try("purge", "--tag", "a", "--admin-url", admin.URL)
-	if err == nil || !strings.Contains(out+err.Error(), "cannot purge by tag") {
-		t.Errorf("got %q, %v, want a refusal", out, err)
-	}
 }
 
 // The release purges while the node that stored a visitor's entry is cut off.

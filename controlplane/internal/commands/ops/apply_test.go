@@ -3,7 +3,6 @@ package ops
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -66,17 +65,5 @@ func TestWatchContinuesAfterAnError(t *testing.T) {
 	})
 	if len(written) != 1 || <-written != `{"routes":[]}` {
 		t.Error("the new file was not applied once")
-	}
-}
-
-func TestSkippingConsumersNeedsAServerThatDoes(t *testing.T) {
-	t.Parallel()
-	a, written := newTestApply(t)
-	a.SkipConsumers = true
-	saveFile(t, a, "routes")
-	for _, err := range []error{a.Run(t.Context()), a.Dump(t.Context(), "-", false)} {
-		if !errors.Is(err, errNoSkip) || len(written) > 0 {
-			t.Errorf("%d writes and the error %v, want none and %v", len(written), err, errNoSkip)
-		}
 	}
 }

@@ -23,14 +23,10 @@ func (s Sync) Dump(ctx context.Context, file string, noIDs bool) error {
 	if err != nil {
 		return err
 	}
-	if s.SkipConsumers && !dump.SkipsConsumers() {
-		return errNoSkip
-	}
 
 	v := verdict.Verdict{Warnings: warnings}
 	v.Print(s.Messages)
 
-	dump.ForDeck()
 	write := dump.WriteYAML
 	if s.JSON {
 		write = dump.WriteIndentedJSON

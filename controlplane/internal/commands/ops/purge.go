@@ -15,7 +15,7 @@ import (
 // Purge drops the responses that match filter from the caches of those plugins that the gateway has enabled.
 // An empty filter matches all.
 func Purge(ctx context.Context, client *local.Client, plugins []string, filter url.Values, out io.Writer) error {
-	plugins, err := purgeablePlugins(ctx, client, plugins, filter)
+	plugins, err := enabledPlugins(ctx, client, plugins)
 	if err != nil {
 		return err
 	}
@@ -37,33 +37,16 @@ func Purge(ctx context.Context, client *local.Client, plugins []string, filter u
 	return errors.Join(failures...)
 }
 
-// purgeablePlugins returns the plugins whose endpoint the gateway has. It fails if one would ignore the filter
-// and purge everything, as version 0.4.0 does.
-func purgeablePlugins(ctx context.Context, client *local.Client, plugins []string, filter url.Values) (enabled []string, _ error) {
-	type parameter struct{ Name string }
-	var api struct {
-		Paths map[string]struct {
-			Delete struct{ Parameters []parameter }
-		}
+// enabledPlugins returns those of some plugins that the gateway has enabled, or an error if it has none.
+func enabledPlugins(ctx context.Context, client *local.Client, plugins []string) ([]string, error) {
+	var gateway struct {
+		Plugins []string `json:"enabled_plugins"`
 	}
-
-	if err := client.Call(ctx, http.MethodGet, client.InWorkspace("/openapi.json"), nil, &api); err != nil {
+	if err := client.Call(ctx, http.MethodGet, client.InWorkspace("/plugins/enabled"), nil, &gateway); err != nil {
 		return nil, err
 	}
 
-	for _, plugin := range plugins {
-		endpoint, found := api.Paths["/"+plugin]
-		if !found {
-			continue
-		}
-		for name := range filter {
-			if !slices.Contains(endpoint.Delete.Parameters, parameter{name}) {
-				return nil, fmt.Errorf("the control plane cannot purge by %s: upgrade it, or pass --all", name)
-			}
-		}
-		enabled = append(enabled, plugin)
-	}
-
+	enabled := slices.DeleteFunc(slices.Clone(plugins), func(name string) bool { return !slices.Contains(gateway.Plugins, name) })
 	if len(enabled) == 0 {
 		return nil, fmt.Errorf("the gateway's plugins setting has none of %q", plugins)
 	}

@@ -203,9 +203,10 @@ func (a Apply) previewRollback(ctx context.Context, r Rollback) (*rollbackPlan, 
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 
-	query := url.Values{"alone": {strconv.FormatBool(r.Alone)}, "skip_consumers": {strconv.FormatBool(a.SkipConsumers)}}
-	if r.IncludeConsumers {
-		query.Set("include_consumers", "true")
+	query := url.Values{
+		"alone":             {strconv.FormatBool(r.Alone)},
+		"skip_consumers":    {strconv.FormatBool(a.SkipConsumers)},
+		"include_consumers": {strconv.FormatBool(r.IncludeConsumers)},
 	}
 	path := a.Client.InWorkspace(fmt.Sprintf("/history/%d/preview?%s", r.Revision, query.Encode()))
 	var body json.RawMessage
@@ -218,10 +219,6 @@ func (a Apply) previewRollback(ctx context.Context, r Rollback) (*rollbackPlan, 
 	p := &rollbackPlan{header: header}
 	if err := errors.Join(json.Unmarshal(body, p), json.Unmarshal(body, &p.members)); err != nil {
 		return nil, fmt.Errorf("decode the preview: %w", err)
-	}
-
-	if p.Alone != r.Alone || p.SkipConsumers != a.SkipConsumers {
-		return nil, errors.New("--only and --skip-consumers need a newer control plane")
 	}
 
 	p.completeRows()

@@ -88,9 +88,6 @@ func (s Sync) preview(ctx context.Context) (*syncPlan, error) {
 	if err != nil || p.Fingerprint == "" {
 		return nil, errNoSync
 	}
-	if files.SkipsConsumers() && p.members["skip_consumers"] != true {
-		return nil, errNoSkip
-	}
 	if p.Deleted > 0 && !files.HasList() {
 		return nil, errors.New(`the files list no entities, so everything in their scope would be deleted; to do that, add "services: []"`)
 	}
@@ -118,9 +115,7 @@ func (p *syncPlan) post(ctx context.Context, query string, header http.Header) (
 	return header, body, explainMissingSync(locateInDocument(p.files, err))
 }
 
-var errNoSkip = errors.New("skipping consumers needs a newer control plane")
-
-var errNoSync = errors.New("the server has no " + rest.PathSync + ": check --admin-url, or upgrade the control plane")
+var errNoSync = errors.New("the server has no " + rest.PathSync + ": check --admin-url")
 
 func explainMissingSync(err error) error {
 	if hasStatus(err, http.StatusNotFound) && !errors.Is(err, rest.ErrNoWorkspace) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -79,9 +78,6 @@ func (u Usage) Export(ctx context.Context, query url.Values) error {
 	}
 	defer func() { _ = response.Body.Close() }()
 
-	if !query.Has("size") && response.Header.Get("Link") != "" {
-		return errors.New("read usage: this control plane exports only pages; upgrade it, or use --size and --offset")
-	}
 	u.warn(response.Header)
 	if _, err := io.Copy(u.Out, response.Body); err != nil {
 		return fmt.Errorf("read usage: the output is incomplete: %w", err)

@@ -98,9 +98,6 @@ func (f *DumpFile) addJSON(key string, text []byte) {
 	f.lists[key].Append(text)
 }
 
-// SkipsConsumers reports whether the dump has _info.skip_consumers.
-func (f *DumpFile) SkipsConsumers() bool { return schema.Get(f.meta, "_info.skip_consumers") == true }
-
 func (f *DumpFile) keys() []string {
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(f.meta)), maps.Keys(f.lists))
 	slices.Sort(keys)

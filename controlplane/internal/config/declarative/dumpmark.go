@@ -18,17 +18,3 @@ func liftDumpMark(top schema.Object) {
 	}
 	top["_info"] = mergeObjects(schema.Object{"keep_existing_ids": keep}, info)
 }
-
-// ForDeck removes keep_existing_ids from _info, where decK refuses it, if the dump also has it in its mark.
-// A control plane of 0.11.0 writes both.
-func (f *DumpFile) ForDeck() {
-	if schema.Get(f.meta, dumpMarkPath) != true {
-		return
-	}
-
-	info, _ := f.meta["_info"].(schema.Object)
-	delete(info, "keep_existing_ids")
-	if len(info) == 0 {
-		delete(f.meta, "_info")
-	}
-}

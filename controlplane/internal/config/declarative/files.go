@@ -208,9 +208,6 @@ func (f *Files) SelectTags(tags []string) error {
 // SkipConsumers sets _info.skip_consumers, unless the files turn it off.
 func (f *Files) SkipConsumers() error { return f.setInfo("skip_consumers", true, "--skip-consumers") }
 
-// SkipsConsumers reports whether _info.skip_consumers is set.
-func (f *Files) SkipsConsumers() bool { return schema.Get(f.merged, "_info.skip_consumers") == true }
-
 func (f *Files) setInfo(name string, value any, flag string) error {
 	if key := mergeTop(f.merged, schema.Object{"_info": schema.Object{name: value}}); key != "" {
 		return errors.New(f.Locate(key + ": differs from " + flag))

@@ -170,23 +170,3 @@ func TestDumpKeepsExistingIDsHoweverItTravels(t *testing.T) {
 	}
 	production.wantChanges(dump+"_info: {keep_existing_ids: false}", "create consumers", "delete consumers")
 }
-
-func TestForDeckRemovesOnlyTheRepeatedFlag(t *testing.T) {
-	const mark = `"_plugin_configs":{"_sluice":{"keep_existing_ids":true}}`
-	for dump, want := range map[string]string{
-		`{"_info":{"keep_existing_ids":true},` + mark + `}`:                     `{` + mark + `}`,
-		`{"_info":{"keep_existing_ids":true,"select_tags":["a"]},` + mark + `}`: `{"_info":{"select_tags":["a"]},` + mark + `}`,
-		`{` + mark + `}`:                       `{` + mark + `}`,                       // by this build
-		`{"_info":{"keep_existing_ids":true}}`: `{"_info":{"keep_existing_ids":true}}`, // by 0.6.0
-	} {
-		file, err := declarative.ReadDump(strings.NewReader(dump))
-		if err != nil {
-			t.Fatal(err)
-		}
-		file.ForDeck()
-		got := new(strings.Builder)
-		if err := file.WriteJSON(got); err != nil || got.String() != want {
-			t.Errorf("ForDeck(%s) = %s, %v; want %s", dump, got, err, want)
-		}
-	}
-}
