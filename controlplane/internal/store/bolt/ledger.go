@@ -19,7 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/base/atomicfile"
 )
 
-// The buckets of the ledger. Release 0.5.0 uses the first, and leaves the others alone.
+// The buckets of the ledger. A file of release 0.5.0 has only the first.
 var (
 	bucketRecent  = []byte("usage.v1")         // see usagerecord.go
 	bucketPast    = []byte("usage.past.v1")    // see usagerecord.go

@@ -42,7 +42,7 @@ func eachPage(ctx context.Context, transact func(func(*bbolt.Tx) error) error, p
 	return nil
 }
 
-// Prune implements usage.Ledger. It also copies the days that have ended to bucketPast.
+// Prune implements usage.Ledger. It also moves the days that are no longer recent to bucketPast.
 func (l *Ledger) Prune(ctx context.Context, today usage.Day, keep usage.Retention) error {
 	h := keep.Horizon(today)
 	if err := l.update(func(tx *bbolt.Tx) error { return raiseHorizon(tx, h) }); err != nil {

@@ -16,9 +16,8 @@ import (
 // The keys of bucketRecent start with one of these. Each value starts with the day on which it expires, in
 // expirySize bytes.
 //
-// bucketPast maps an accountKey to varints of each day that has ended and its requests, and then of each
-// negated month and its total. It repeats recent days, so that it has them before release 0.5.0 can delete
-// them. Where the two buckets differ, the higher count holds.
+// bucketPast maps an accountKey to varints of each earlier day and its requests, and then of each negated month
+// and its total. A day can be in both buckets, after a late count or in a file of 0.12.0 or earlier. The higher count holds.
 const (
 	usageSource     = 's' // source: sequence number
 	usageCredential = 'c' // consumer, credential: last use
@@ -227,8 +226,7 @@ func (a *storedAccount) replace(tx *bbolt.Tx, with usage.Account, today usage.Da
 	for _, day := range slices.Sorted(maps.Keys(with.Days)) {
 		if day > today-usage.RecentDays {
 			recent = appendRequests(recent, int64(day), with.Days[day])
-		}
-		if day < today {
+		} else {
 			past = appendRequests(past, int64(day), with.Days[day])
 		}
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// RecentDays is how many days a response covers by default, including today. Release 0.5.0 deletes older
-	// ones, so a ledger keeps those where that release does not look.
+	// RecentDays is how many days a response covers by default, including today. A ledger keeps earlier
+	// days apart, so that new counts rewrite less.
 	RecentDays = 35
 	// MaxDays is the longest Retention of days.
 	MaxDays = 100

@@ -176,7 +176,7 @@ func TestReleasedTablesExportWithoutAWriteAndMigrate(t *testing.T) {
 	}
 
 	migrated := openUsage(t, pool)
-	server.SQL(t, fmt.Sprintf("DELETE FROM sluice.usage_days WHERE day <= %d", today-30)) // as that release does in 5 days
+	server.SQL(t, fmt.Sprintf("DELETE FROM sluice.usage_days WHERE day <= %d", today-30)) // as Prune does in 5 days
 	expect("migrated", migrated)
 
 	_, err = postgres.OpenLeases(t.Context(), pool, postgres.LeaseOptions{Logger: hclog.NewNullLogger()})

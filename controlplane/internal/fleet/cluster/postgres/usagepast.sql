@@ -1,5 +1,5 @@
--- Release 0.5.0 counts in usage_days, and deletes its rows after 35 days. The trigger moves deleted rows to usage_past_days,
--- whichever release deletes them. A day's requests are the sum of both tables.
+-- Control planes count in usage_days, and delete its rows after 35 days. The trigger moves deleted rows to usage_past_days:
+-- without it, a control plane of 0.12.0 would lose them. A day's requests are the sum of both tables.
 CREATE TABLE sluice.usage_past_days (LIKE sluice.usage_days, PRIMARY KEY (workspace, consumer, day));
 CREATE INDEX usage_past_days_by_day ON sluice.usage_past_days (day);
 CREATE FUNCTION sluice.usage_keep_days() RETURNS trigger LANGUAGE plpgsql AS $keep$
