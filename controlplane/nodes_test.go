@@ -181,7 +181,7 @@ func TestOutdatedNodeGetsNoConfiguration(t *testing.T) {
 			cached, _ := p.applySnapshot(s)
 
 			// Nodes log a hold without a place as an error. This one is listed although it serves the head.
-			const advice = "older than Sluice 0.11.0"
+			const advice = "older than Sluice " + vocabulary.LastRelease
 			s, g := p.connect(id, build, cached.To)
 			if g.Plan != snapshot.Held || g.Place != 0 || !strings.Contains(g.Reason, advice) {
 				t.Fatalf("greeting = %+v, want a hold that asks for an upgrade", g)

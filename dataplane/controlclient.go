@@ -226,7 +226,7 @@ func (d *DataPlane) runNodeCommand(name string, arguments json.RawMessage) (any,
 	case "log-level":
 		return map[string]any{"level": a.Level}, d.logLevel.Set(a.Level, time.Duration(a.Seconds*float64(time.Second)))
 	default:
-		return nil, fmt.Errorf("unknown node command %s", name) // control planes decode this text
+		return nil, fmt.Errorf("%w: node %s", controlclient.ErrUnknownCommand, name)
 	}
 
 	if !a.On && d.server.Stopping() {
@@ -271,7 +271,7 @@ func (d *DataPlane) runBalancerCommand(ctx context.Context, name string, argumen
 		return nil, fmt.Errorf("arguments of balancer %s: %w", name, err)
 	}
 	if name != "health" {
-		return nil, fmt.Errorf("unknown balancer command %s", name)
+		return nil, fmt.Errorf("%w: balancer %s", controlclient.ErrUnknownCommand, name)
 	}
 	u, ok := d.plans.Current().UpstreamByID(a.Upstream)
 	if !ok {

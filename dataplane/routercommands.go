@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/controlclient"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/effect"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/explain"
 )
@@ -42,7 +43,7 @@ func (d *DataPlane) runRouterCommand(ctx context.Context, previews *effect.Previ
 		return previews.Preview(ctx, &r)
 	}
 
-	return nil, fmt.Errorf("unknown router command %s", name) // control planes decode this text
+	return nil, fmt.Errorf("%w: router %s", controlclient.ErrUnknownCommand, name)
 }
 
 func (d *DataPlane) newPreviewer() *effect.Previewer {

@@ -190,5 +190,7 @@ func TestUpgradeFromReleaseExportsTheUsageOfOldNodes(t *testing.T) {
 
 	free()
 	awaitUsage(c, "alice:1")
-	expectAllWords(t, expectExport(c, 1).header.Get("X-Sluice-Warning"), "old")
+	if warning := expectExport(c, 1).header.Get("X-Sluice-Warning"); warning != "" {
+		t.Errorf("the export warns %q, although the node has delivered", warning)
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 )
 
-// The last release's nodes ignore until, and name no caller.
 func TestUpgradeFromReleaseFindsRequestsByTime(t *testing.T) {
 	release := releaseBinaries(t)
 	c := newCluster(t, 1)
@@ -30,7 +29,7 @@ func TestUpgradeFromReleaseFindsRequestsByTime(t *testing.T) {
 		send("/late")
 	}
 
-	awaitEqual(t, "the requests up to a time", "/early <nil>;/early ann;", func() any {
+	awaitEqual(t, "the requests up to a time", "/early ann;/early ann;", func() any {
 		found := ""
 		for _, r := range c.get("/debug/requests?limit=2&until=" + until).list("data") {
 			found += fmt.Sprint(r["path"], " ", r["caller"], ";")

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http/httptest"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 	"uuid"
@@ -37,7 +36,7 @@ func (n *scriptedNode) Command(context.Context, string, string, string, any) (js
 	if strings.HasPrefix(reply, "{") {
 		return json.RawMessage(reply), nil
 	}
-	return nil, dispatch.DecodeError(reply)
+	return nil, dispatch.DecodeError("", reply)
 }
 
 func (n *scriptedNode) Broadcast(ctx context.Context, _, _ string, _ any) []pdk.NodeReply {
@@ -50,10 +49,6 @@ func (n *scriptedNode) Broadcast(ctx context.Context, _, _ string, _ any) []pdk.
 	result, err := n.Command(ctx, "", "", "", nil)
 	return []pdk.NodeReply{{NodeID: n.info.ID, Hostname: n.info.Hostname, Result: result, Err: err}}
 }
-
-type fullLedger struct{ usage.Ledger }
-
-func (fullLedger) Add(context.Context, usage.Batch) error { return syscall.ENOSPC }
 
 func (g *tenants) exportUsage(token, query string) *httptest.ResponseRecorder {
 	r := httptest.NewRequestWithContext(g.Context(), "GET", "/usage"+query, strings.NewReader(""))
@@ -68,7 +63,6 @@ func TestUsageExportHasAllOfConnectedNodesOrFails(t *testing.T) {
 	const (
 		stuck  = `{"requests":7,"error":"full"}`
 		frozen = "no response from the node: context deadline exceeded"
-		old    = "unknown node command deliver-usage"
 	)
 	past := "?to=" + (usage.Today() - 2).String()
 	stuckLong := nodelist.NodeInfo{Report: nodereport.Report{StuckUsage: &nodereport.StuckUsage{FirstDay: int64(usage.Today() - 2)}}}
@@ -77,45 +71,36 @@ func TestUsageExportHasAllOfConnectedNodesOrFails(t *testing.T) {
 	missing := nodelist.NodeInfo{State: nodelist.Away, Missing: true, Silence: time.Minute}
 
 	node := &scriptedNode{}
-	failures := &usage.Failures{}
 	g := newTenants(t, func(o *admin.Options) {
 		withUsage(t, uuid.New())(o)
 		o.Usage.Fleet = node
-		o.Usage.Failures = failures
 	})
 
 	for _, c := range []struct {
 		name, query string
 		node        scriptedNode
-		isFull      bool
 		status      int
 		want        string // in the error or the warning
 	}{
-		{"delivered", "", scriptedNode{replies: []string{`{}`}}, false, 200, ""},
-		{"slow", "", scriptedNode{replies: []string{`{"requests":9}`, `{"requests":4}`, `{}`}}, false, 200, ""},
-		{"busy", "", scriptedNode{replies: []string{"the node is busy", `{}`}}, false, 200, ""},
-		{"stuck", "", scriptedNode{replies: []string{`{"requests":9}`, stuck}}, false, 503, "undelivered requests: 7; data plane web (id): full"},
-		{"too slow", "", scriptedNode{replies: []string{`{"requests":9}`, frozen}}, false, 503, "9; data plane web (id): it is still delivering"},
-		{"frozen", "", scriptedNode{replies: []string{frozen}}, false, 503, "web (id): it does not respond"},
-		{"frozen later", past, scriptedNode{replies: []string{frozen}}, false, 200, ""},
-		{"frozen while stuck", past, scriptedNode{info: stuckLong, replies: []string{frozen}}, false, 503, "it does not respond"},
-		{"unreachable", "", scriptedNode{isUnreachable: true}, false, 503, "other control planes"},
-		{"unreachable later", past, scriptedNode{isUnreachable: true}, false, 200, ""},
-		{"stopped", "", scriptedNode{info: nodelist.NodeInfo{State: nodelist.Away}, replies: []string{"closed"}}, false, 200, ""},
-		{"missing", "", scriptedNode{info: missing}, false, 200, "it is disconnected"},
-		{"missing later", past, scriptedNode{info: missing}, false, 200, ""},
-		{"another store", "", scriptedNode{info: foreign, replies: []string{stuck}}, false, 200, "it serves another store"},
-		{"old", "", scriptedNode{replies: []string{old}}, false, 200, "too old"},
-		{"old and full", "", scriptedNode{replies: []string{old}}, true, 503, "no space left on device"},
-		{"old and full later", past, scriptedNode{replies: []string{old}}, true, 200, "too old"},
+		{"delivered", "", scriptedNode{replies: []string{`{}`}}, 200, ""},
+		{"slow", "", scriptedNode{replies: []string{`{"requests":9}`, `{"requests":4}`, `{}`}}, 200, ""},
+		{"busy", "", scriptedNode{replies: []string{"the node is busy", `{}`}}, 200, ""},
+		{"stuck", "", scriptedNode{replies: []string{`{"requests":9}`, stuck}}, 503, "undelivered requests: 7; data plane web (id): full"},
+		{"too slow", "", scriptedNode{replies: []string{`{"requests":9}`, frozen}}, 503, "9; data plane web (id): it is still delivering"},
+		{"frozen", "", scriptedNode{replies: []string{frozen}}, 503, "web (id): it does not respond"},
+		{"frozen later", past, scriptedNode{replies: []string{frozen}}, 200, ""},
+		{"frozen while stuck", past, scriptedNode{info: stuckLong, replies: []string{frozen}}, 503, "it does not respond"},
+		{"unreachable", "", scriptedNode{isUnreachable: true}, 503, "other control planes"},
+		{"unreachable later", past, scriptedNode{isUnreachable: true}, 200, ""},
+		{"stopped", "", scriptedNode{info: nodelist.NodeInfo{State: nodelist.Away}, replies: []string{"closed"}}, 200, ""},
+		{"missing", "", scriptedNode{info: missing}, 200, "it is disconnected"},
+		{"missing later", past, scriptedNode{info: missing}, 200, ""},
+		{"another store", "", scriptedNode{info: foreign, replies: []string{stuck}}, 200, "it serves another store"},
 	} {
 		*node = c.node
 		node.info.ID = "id"
 		node.info.Hostname = "web"
 		node.info.LastSeen = time.Now()
-		if c.isFull {
-			_ = failures.Watch(fullLedger{}).Add(t.Context(), usage.Batch{})
-		}
 
 		w := g.exportUsage(g.root, c.query)
 		got := w.Header().Get(rest.HeaderWarning)
@@ -127,7 +112,7 @@ func TestUsageExportHasAllOfConnectedNodesOrFails(t *testing.T) {
 		}
 	}
 
-	node.replies = []string{stuck}
+	*node = scriptedNode{info: nodelist.NodeInfo{Row: nodelist.Row{ID: "id", Hostname: "web"}}, replies: []string{stuck}}
 	w := g.exportUsage(g.createUser("billing", `"endpoint":"/usage","actions":"read"`), "")
 	if want := "undelivered requests: 7; a data plane: full"; w.Code != 503 || !strings.Contains(w.Body.String(), want) {
 		t.Errorf("without access to the data planes: got %d %s, want 503 with %q", w.Code, w.Body, want)

@@ -51,34 +51,24 @@ type consumerSearch struct {
 	Limit int `json:"limit"`
 }
 
-// latestStart selects the requests that started at or before a time. Nodes of 0.11 ignore it. They are asked for
-// many requests, which the control plane then filters.
+// latestStart selects the requests that started at or before a time.
 type latestStart struct {
 	// Time is in Unix milliseconds.
 	Time int64 `json:"time"`
-	// Limit replaces all other limits on the nodes that obey Time.
+	// Limit equals requestQuery.Limit. Nodes read only this one.
 	Limit int `json:"limit"`
 }
 
 func (u *latestStart) matches(start int64) bool { return u == nil || start <= u.Time }
 
-// setNodeLimits gives the filters their limits. It makes the nodes that ignore Until send up to unfiltered requests.
-func (q *requestQuery) setNodeLimits(unfiltered int) {
+// setNodeLimits gives the filters their limits.
+func (q *requestQuery) setNodeLimits() {
 	if q.Until != nil {
 		q.Until = &latestStart{Time: q.Until.Time, Limit: q.Limit}
-		q.Limit = max(q.Limit, unfiltered)
 	}
 	if q.ConsumerSearch != nil {
 		q.ConsumerSearch = &consumerSearch{Text: q.ConsumerSearch.Text, Limit: q.Limit}
 	}
-}
-
-// wanted returns how many matching requests the query asks of each node.
-func (q *requestQuery) wanted() int {
-	if q.Until != nil {
-		return q.Until.Limit
-	}
-	return q.Limit
 }
 
 func parseRequestQuery(query url.Values) (requestQuery, error) {

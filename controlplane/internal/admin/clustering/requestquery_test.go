@@ -23,7 +23,7 @@ type consumerRecord struct {
 	Consumer  map[string]string `json:"consumer"`
 }
 
-// mixedFleet has nodes that know all filters, and older ones that ignore until.
+// mixedFleet has nodes that know all filters, and others that ignore until.
 type mixedFleet struct {
 	health.Fleet
 
@@ -120,7 +120,7 @@ func TestTimeRangeFindsTheNewestMatchesOfAnyFleet(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	for range 40 {
 		nodes := 1 + random.IntN(30)
-		f := &mixedFleet{records: make([][]consumerRecord, nodes), timeless: random.IntN(nodes + 1)}
+		f := &mixedFleet{records: make([][]consumerRecord, nodes)}
 		since := random.Int64N(700)
 		until := since + random.Int64N(800)
 		limit := []int{1, 10, 1000}[random.IntN(3)]
@@ -146,19 +146,19 @@ func TestTimeRangeFindsTheNewestMatchesOfAnyFleet(t *testing.T) {
 			got = append(got, r.startedAt)
 		}
 		if !slices.Equal(got, want) || len(s.missing) > 0 {
-			t.Errorf("%v on %d nodes, %d older: found %d, want %d; missing %v", query, nodes, f.timeless, len(got), len(want), s.missing)
+			t.Errorf("%v on %d nodes: found %d, want %d; missing %v", query, nodes, len(got), len(want), s.missing)
 		}
 	}
 }
 
-func TestUntilNamesOlderNodesThatMayHaveMore(t *testing.T) {
+func TestUntilNamesANodeThatIgnoresIt(t *testing.T) {
 	records := append(slices.Repeat([]consumerRecord{{StartedAt: 2000}}, 600), consumerRecord{StartedAt: 1000})
 	f := &mixedFleet{records: slices.Repeat([][]consumerRecord{records}, 100), timeless: 1}
 
 	s := f.query(t, url.Values{"until": {"1"}})
-	want := []missingNode{{ID: "0", Reason: "its version is too old to search more than its newest 500 requests by time"}}
-	if diff := cmp.Diff(want, s.missing); diff != "" || len(s.found) != 99 || f.sent != 500+99 {
-		t.Errorf("found %d requests, want 99; nodes sent %d, want 599; missing (-want +got):\n%s", len(s.found), f.sent, diff)
+	want := []missingNode{{ID: "0", Reason: "invalid reply: a request started after until"}}
+	if diff := cmp.Diff(want, s.missing); diff != "" || len(s.found) != 99 {
+		t.Errorf("found %d requests, want 99; missing (-want +got):\n%s", len(s.found), diff)
 	}
 }
 

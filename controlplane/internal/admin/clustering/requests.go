@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -29,9 +28,6 @@ const (
 	requestsTimeout = 3 * time.Second
 	// firstRoundRecords bounds the records that all nodes together send in the first round of a search.
 	firstRoundRecords = 10000
-	// unfilteredRecords bounds the records that nodes of 0.11 together send for the filter until, which they ignore.
-	// It covers the whole default buffers of 24 nodes.
-	unfilteredRecords = 50000
 )
 
 // recentRequest is a node's record of a request.
@@ -123,7 +119,7 @@ func (a *api) askNodes(ctx context.Context, q requestQuery, nodes []*nodelist.No
 	if q.Trace != "" {
 		command = "traced-requests"
 	}
-	q.setNodeLimits(unfilteredRecords / max(len(nodes), 1))
+	q.setNodeLimits()
 	return a.sendToNodes(ctx, command, q, &q, nodes)
 }
 
@@ -175,42 +171,30 @@ func (s *requestSearch) add(reply *pdk.NodeReply, q *requestQuery) error {
 			return errors.New("invalid reply: a request has no started_at")
 		}
 		if !q.Until.matches(r.StartedAt) {
-			continue
+			return errors.New("invalid reply: a request started after until")
 		}
 
 		s.found = append(s.found, recentRequest{r.StartedAt, reply, body})
 		matched++
-		if matched == q.wanted() {
+		if matched == q.Limit {
 			s.completeSince = max(s.completeSince, r.StartedAt)
 			break
 		}
 	}
 
 	s.searched++
-	switch {
-	case q.Until != nil && matched == q.wanted():
-		return nil
-	case result.Truncated:
+	if result.Truncated {
 		return fmt.Errorf("only its newest %d requests fit in the reply", len(result.Data))
-	case q.Until != nil && len(result.Data) >= q.Limit:
-		return fmt.Errorf("its version is too old to search more than its newest %d requests by time", len(result.Data))
 	}
 	return nil
 }
 
 // describeNodeError says why a node's requests are missing.
 func describeNodeError(err error) string {
-	unknown, isUnknown := errors.AsType[*dispatch.UnknownCommandError](err)
-	switch {
-	case isUnknown && unknown.Name != "requests":
-		return "its version is too old to trace requests"
-	case isUnknown:
-		return "its version is too old to keep recent requests"
-	case errors.Is(err, context.DeadlineExceeded):
+	if errors.Is(err, context.DeadlineExceeded) {
 		return "no response within " + requestsTimeout.String()
-	default:
-		return err.Error()
 	}
+	return err.Error()
 }
 
 func (r *recentRequest) render() schema.Object {

@@ -3,6 +3,7 @@ package clustering
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 	"testing"
@@ -12,7 +13,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/health"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -67,7 +67,7 @@ func TestSearchOfLargeFleetIsExactAndBounded(t *testing.T) {
 func TestSearchNamesMissingNodes(t *testing.T) {
 	f := &requestFleet{
 		replies: []pdk.NodeReply{
-			{NodeID: "old", Err: dispatch.DecodeError("unknown node command requests")},
+			{NodeID: "old", Err: errors.New("its version is too old")},
 			{NodeID: "slow", Err: fmt.Errorf("no response from the node: %w", context.DeadlineExceeded)},
 			{NodeID: "broken", Result: []byte(`{"data":[null]}`)},
 			{NodeID: "full", Result: []byte(`{"data":[{"started_at":1}],"truncated":true}`)},
@@ -78,7 +78,7 @@ func TestSearchNamesMissingNodes(t *testing.T) {
 		},
 	}
 	want := []missingNode{
-		{ID: "old", Reason: "its version is too old to keep recent requests"},
+		{ID: "old", Reason: "its version is too old"},
 		{ID: "slow", Reason: "no response within 3s"},
 		{ID: "broken", Reason: "invalid reply: a request has no started_at"},
 		{ID: "full", Reason: "only its newest 1 requests fit in the reply"},

@@ -12,7 +12,6 @@ import (
 	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	"github.com/sluice-gateway/sluice/shared/dial/retry"
@@ -73,12 +72,6 @@ func (a *api) collect(c *rest.Call, q usage.Query) error {
 			doubtful = append(doubtful, gap{node: d.NodeID, hostname: d.Hostname, cause: "it serves another store"})
 		case d.held.Requests > 0:
 			lacking = append(lacking, note(cmp.Or(d.held.Error, "it is still delivering")))
-		case isTooOld(d.Err):
-			if cause := a.ledgerFailure(q); cause != "" {
-				lacking = append(lacking, note(cause))
-			} else {
-				doubtful = append(doubtful, note("it is too old to deliver on demand"))
-			}
 		case n != nil && !mayHold(n, q), n == nil && noneMayHold(nodes, q): // the period was over before the fault
 		case errors.Is(d.Err, context.DeadlineExceeded):
 			lacking = append(lacking, note("it does not respond"))
@@ -92,11 +85,6 @@ func (a *api) collect(c *rest.Call, q usage.Query) error {
 	}
 	warnOfGaps(c, append(doubtful, missingNodes(nodes, q)...))
 	return nil
-}
-
-func isTooOld(err error) bool {
-	_, is := errors.AsType[*dispatch.UnknownCommandError](err)
-	return is
 }
 
 // findNode returns the node with an ID, or nil.
@@ -143,7 +131,7 @@ func (a *api) followDelivery(ctx context.Context, first pdk.NodeReply, query del
 				return d
 			}
 			query.Through = d.held.Through
-		case errors.Is(d.Err, context.DeadlineExceeded), isTooOld(d.Err), d.NodeID == "", retries == maxRetries:
+		case errors.Is(d.Err, context.DeadlineExceeded), d.NodeID == "", retries == maxRetries:
 			return d
 		default:
 			retries++

@@ -85,6 +85,7 @@ func TestOlderReleasesAreOutdated(t *testing.T) {
 			// These report what a node of the last release can report too.
 			{"0.9.0", []string{"key-auth"}, nil},
 			{"0.10.0", []string{"key-auth", "request-validator"}, nil},
+			{"0.11.0", bundled.Names(), nil},
 		} {
 			if _, err := c.Compare(releaseBuild(recordedRelease(t, tc.release), tc.plugins)); !errors.Is(err, tc.want) {
 				t.Errorf("Compare(%s with %v) = %v, want %v", tc.release, tc.plugins, err, tc.want)

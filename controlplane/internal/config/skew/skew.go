@@ -69,7 +69,7 @@ func NewChecker(kinds *entity.Kinds, enabled *pluginset.Set) *Checker {
 type Build struct {
 	// Plugins maps the enabled plugins to their schema hashes.
 	Plugins map[string][]byte
-	// Vocabulary is the node's encoded vocabulary. Releases before 0.4.0 report none.
+	// Vocabulary is the node's encoded vocabulary. Without one, the node is outdated.
 	Vocabulary []byte
 }
 

@@ -31,6 +31,7 @@ type commandReply struct {
 	Hostname string `json:"hostname"`
 	Result   []byte `json:"result,omitempty"` // not json.RawMessage, because a node may send invalid JSON
 	Error    string `json:"error,omitempty"`
+	Code     Code   `json:"code,omitempty"`
 }
 
 // Options configures a Dispatcher.
@@ -101,7 +102,7 @@ func (d *Dispatcher) Forward(ctx context.Context, peer string, r Request) []pdk.
 	for i, f := range forwarded {
 		replies[i] = pdk.NodeReply{NodeID: f.NodeID, Hostname: f.Hostname, Result: f.Result}
 		if f.Error != "" {
-			replies[i].Err = DecodeError(f.Error)
+			replies[i].Err = DecodeError(f.Code, f.Error)
 		}
 	}
 	return replies
@@ -112,6 +113,7 @@ func (d *Dispatcher) serve(ctx context.Context, r Request) (out []commandReply) 
 		f := commandReply{NodeID: reply.NodeID, Hostname: reply.Hostname, Result: reply.Result}
 		if reply.Err != nil {
 			f.Error = reply.Err.Error()
+			f.Code = codeOf(reply.Err)
 		}
 		out = append(out, f)
 	}

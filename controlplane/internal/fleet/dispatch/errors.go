@@ -3,34 +3,52 @@ package dispatch
 import (
 	"context"
 	"errors"
-	"regexp"
 	"strings"
 )
 
 // ErrBusy means that a node did not run a command, because it runs too many others.
 var ErrBusy = errors.New("the node is busy")
 
-// UnknownCommandError means that a node is too old for a command.
-type UnknownCommandError struct{ Target, Name string }
+// Code is the kind of a command's failure.
+type Code string
 
-func (e *UnknownCommandError) Error() string { return "unknown " + e.Target + " command " + e.Name }
+// The codes. A control plane treats one that it does not know as CodeFailed.
+const (
+	CodeFailed  Code = "failed"
+	CodeBusy    Code = "busy"
+	CodeTimeout Code = "timeout"
+)
 
-var unknownCommand = regexp.MustCompile(`unknown (\w+) command (\S+)`)
+// causes has the error that each code stands for.
+var causes = map[Code]error{CodeBusy: ErrBusy, CodeTimeout: context.DeadlineExceeded}
 
-// DecodeError restores the error of a command from its text, which is all that nodes and other control planes
-// send. The result has that text, and may wrap ErrBusy, an *UnknownCommandError or context.DeadlineExceeded.
-// The texts of those are part of the protocol.
-func DecodeError(text string) error {
-	if match := unknownCommand.FindStringSubmatch(text); match != nil {
-		return &remoteError{text, &UnknownCommandError{Target: match[1], Name: match[2]}}
+func codeOf(err error) Code {
+	for code, cause := range causes {
+		if errors.Is(err, cause) {
+			return code
+		}
 	}
+	return CodeFailed
+}
+
+// DecodeError restores the error that a node or another control plane has sent. The result has that text, and may
+// wrap ErrBusy or context.DeadlineExceeded.
+func DecodeError(code Code, text string) error {
+	if code == "" {
+		code = releasedCode(text)
+	}
+	return &remoteError{text, causes[code]}
+}
+
+// releasedCode returns the code of an error of 0.12.0, which sends only the text.
+func releasedCode(text string) Code {
 	switch {
 	case strings.Contains(text, ErrBusy.Error()):
-		return &remoteError{text, ErrBusy}
+		return CodeBusy
 	case strings.HasSuffix(text, context.DeadlineExceeded.Error()):
-		return &remoteError{text, context.DeadlineExceeded}
+		return CodeTimeout
 	}
-	return errors.New(text)
+	return CodeFailed
 }
 
 // remoteError is an error of another process.

@@ -17,11 +17,10 @@ const reofferDelay = time.Second
 // StoreIdentity returns the identity of the store.
 func (h *Hub) StoreIdentity() store.Identity { return h.keeper.Refresh() }
 
-// IsOtherStore reports whether a lineage that a configured node names is another store's. Nodes of 0.5.0 name none.
+// IsOtherStore reports whether a lineage that a configured node names is another store's.
 func (h *Hub) IsOtherStore(lineage string) bool {
 	head, err := h.o.Store.Position()
-	mayBeOurs := lineage == head.Lineage || (lineage == "" && head.Revision > 0)
-	return err == nil && !mayBeOurs
+	return err == nil && lineage != head.Lineage
 }
 
 // setIdentity records the store's new identity. Nodes whose hold begins or ends with it must reconnect, because only a

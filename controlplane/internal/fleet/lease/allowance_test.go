@@ -208,20 +208,20 @@ func TestLoweredLimitIsExact(t *testing.T) {
 	})
 }
 
-// Nodes of 0.5.0 get no notices. They count together with those that hold allowances.
+// A node that gets no notices counts together with those that hold allowances.
 func TestMixedNodesShareOneLimit(t *testing.T) {
 	forEachCluster(t, []uint64{15, 100, 2000}, func(t *testing.T, s *simulation) {
 		for _, n := range s.nodes {
 			s.take(n)
 		}
 		s.follows = false
-		old := s.nodes[0]
-		s.restart(old, false)
+		uninformed := s.nodes[0]
+		s.restart(uninformed, false)
 		for admitted := true; admitted; {
-			admitted, _ = s.take(old)
+			admitted, _ = s.take(uninformed)
 		}
 		if s.admitted != s.limit {
-			t.Errorf("the old node refused after %d requests, want %d", s.admitted, s.limit)
+			t.Errorf("the node refused after %d requests, want %d", s.admitted, s.limit)
 		}
 	})
 }
@@ -293,8 +293,8 @@ func TestEvictionsUnderConcurrencyLoseNoCount(t *testing.T) {
 	})
 }
 
-// The response to a 0.5.0 node cannot wait until a crashed node's allowance is reclaimed.
-func TestOldNodeRefusesOnlyBrieflyAfterACrash(t *testing.T) {
+// A node that gets no notices also waits until a crashed node's allowance is reclaimed.
+func TestNodeWithoutNoticesRefusesOnlyBrieflyAfterACrash(t *testing.T) {
 	forEachCluster(t, []uint64{100}, func(t *testing.T, s *simulation) {
 		n := s.nodes[0]
 		s.take(n)

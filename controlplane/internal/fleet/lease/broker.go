@@ -12,10 +12,6 @@ const (
 	// noticeDelay and relayDelay are how long changes are collected for a node, and for other control planes.
 	noticeDelay = 500 * time.Millisecond
 	relayDelay  = 250 * time.Millisecond
-	// recallHold bounds how long a response is held for a recall, and recallPause is the time between two
-	// tries. A node gives up after a second.
-	recallHold  = 500 * time.Millisecond
-	recallPause = 5 * time.Millisecond
 )
 
 // Broker leases quota from a Ledger to nodes, and tells all nodes of the changes. It is safe for concurrent use.
@@ -37,35 +33,6 @@ func NewBroker(ledger Ledger, shared bool) *Broker {
 
 // Lease returns a grant for each of a plugin's requests. nodes is the number of connected nodes.
 func (b *Broker) Lease(ctx context.Context, holder Holder, nodes int, plugin string, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
-	grants, err := b.leaseOnce(ctx, holder, nodes, plugin, requests)
-	if err != nil {
-		return nil, err
-	}
-
-	// A node that gets no notices takes a short grant as final, so its response waits for recalled allowances.
-	deadline := time.Now().Add(recallHold)
-	for i := range grants {
-		for grants[i].Recalling && !requests[i].Recallable && time.Now().Before(deadline) {
-			time.Sleep(recallPause)
-			again, err := b.leaseOnce(ctx, holder, nodes, plugin, requests[i:i+1])
-			if err != nil {
-				return nil, err
-			}
-			grants[i] = again[0]
-		}
-
-		if grants[i].Recalling && !requests[i].Recallable {
-			// Such a node tells its client to retry soon only if other nodes seem to have prefetched more than they may.
-			tooMuch := min(requests[i].Limit, MaxCount)/prefetchDivisor + 1
-			grants[i].Taken += tooMuch
-			grants[i].Unused += tooMuch
-		}
-	}
-
-	return grants, nil
-}
-
-func (b *Broker) leaseOnce(ctx context.Context, holder Holder, nodes int, plugin string, requests []pdk.LeaseRequest) ([]pdk.LeaseGrant, error) {
 	batch := make([]Request, len(requests))
 	for i, r := range requests {
 		batch[i] = Request{

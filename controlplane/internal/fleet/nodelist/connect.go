@@ -165,7 +165,6 @@ func (n *Node) describe(p *Process, now time.Time) {
 	n.Joined = p.Joined
 	n.Lacks = p.Lacks
 	n.Outdated = p.Outdated
-	n.Compared = true
 
 	n.Position = p.Position
 	n.Persisted = store.Position{}

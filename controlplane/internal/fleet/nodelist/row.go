@@ -75,8 +75,6 @@ type Row struct {
 	Forked bool `json:"forked,omitempty"`
 	// Lacks is what the node does not understand.
 	Lacks skew.Lacks `json:"lacks,omitempty"`
-	// Compared is always set. Without it, a control plane of 0.11.0 assumes that the node lacks what 0.3.0 lacks.
-	Compared bool `json:"compared,omitempty"`
 	// Outdated means that the node is older than the last release. It gets no configuration, and no write waits for it.
 	Outdated bool `json:"outdated,omitempty"`
 	// Purged says which cache purges the node has done.

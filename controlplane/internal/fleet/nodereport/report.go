@@ -24,7 +24,7 @@ type Report struct {
 	Waiting *WaitingReport `json:"waiting,omitempty"`
 	// Stalled lists the routes whose requests have waited for a response for 10 seconds or more.
 	Stalled []Stalled `json:"stalled,omitempty"`
-	// Losses lists what recent writes have cut off. Nodes up to 0.11.0 report none.
+	// Losses lists what recent writes have cut off.
 	Losses []Loss `json:"losses,omitempty"`
 	// Dependencies lists the servers that the node's plugins and vaults have called.
 	Dependencies []retry.Status `json:"dependencies,omitempty"`
@@ -53,7 +53,7 @@ type Report struct {
 	NoGeoIP bool `json:"no_geoip,omitempty"`
 	// OutageSharesSince is when the node's cluster limits began to use outage shares, in Unix seconds, or 0.
 	OutageSharesSince int64 `json:"outage_shares_since,omitempty"`
-	// StuckUsage is nil while the node's deliveries of usage succeed. Nodes up to 0.11.0 report none.
+	// StuckUsage is nil while the node's deliveries of usage succeed.
 	StuckUsage *StuckUsage `json:"stuck_usage,omitempty"`
 }
 

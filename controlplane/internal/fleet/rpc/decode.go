@@ -30,11 +30,7 @@ func handleMessage(session *hub.Session, m *configv1.SyncRequest) error {
 		session.Beat(m.GetBeat().GetReport())
 	case m.GetCommandResult() != nil:
 		r := m.GetCommandResult()
-		var err error
-		if r.GetError() != "" {
-			err = dispatch.DecodeError(r.GetError())
-		}
-		session.CompleteCommand(r.GetId(), json.RawMessage(r.GetResult()), err)
+		session.CompleteCommand(r.GetId(), json.RawMessage(r.GetResult()), decodeCommandError(r))
 	case m.GetAck() != nil:
 		return handleAck(session, m.GetAck())
 	case m.GetInventory() != nil:
@@ -84,6 +80,27 @@ func resolvePosition(session *hub.Session, p *configv1.Position) (store.Position
 		return session.ResolvePosition(p.GetRevision(), p.GetRoot()), nil
 	}
 	return positionFromProto(p)
+}
+
+// decodeCommandError returns nil if the command has succeeded.
+func decodeCommandError(r *configv1.CommandResult) error {
+	text := r.GetError()
+	if text == "" {
+		return nil
+	}
+
+	switch r.GetCode() {
+	case configv1.CommandResult_CODE_UNSPECIFIED:
+		return dispatch.DecodeError("", text)
+	case configv1.CommandResult_CODE_BUSY:
+		return dispatch.DecodeError(dispatch.CodeBusy, text)
+	case configv1.CommandResult_CODE_TIMEOUT:
+		return dispatch.DecodeError(dispatch.CodeTimeout, text)
+	case configv1.CommandResult_CODE_UNKNOWN_COMMAND:
+		return fmt.Errorf("its version is too old: %s", text)
+	default:
+		return errors.New(text)
+	}
 }
 
 func handleAck(session *hub.Session, a *configv1.Ack) error {

@@ -19,9 +19,7 @@ func TestHeldBackReports(t *testing.T) {
 	}}
 
 	n := p.connect(h)
-	if features := n.recv().GetWelcome().GetFeatures(); !slices.Contains(features, "held-back") {
-		t.Errorf("features %v", features)
-	}
+	n.recv() // the welcome
 	row := p.nodes.Nodes()[0].JSON()
 	if got := fmt.Sprint(row["held_back"], row["held_back_total"]); got !=
 		"[map[field:host id:7 kind:services message:no name:a outcome:previous revision:1 workspace:w]] 40" {

@@ -44,7 +44,7 @@ const (
 )
 
 // features are the protocol features of this control plane; see the Hello message in the proto file.
-var features = []string{encodingZstd, encodingZstd1, featureRepair, featureManifest, featureParts, featureShort, featureHeldBack, featureCompressed}
+var features = []string{encodingZstd, encodingZstd1, featureRepair, featureManifest, featureParts, featureShort, featureCompressed}
 
 const (
 	featureRepair     = "repair"
@@ -52,8 +52,6 @@ const (
 	featureParts      = "parts"
 	featureShort      = "short"
 	featureCompressed = "compressed-asks"
-	// featureHeldBack is read only by nodes of 0.11.0.
-	featureHeldBack = "held-back"
 	// featureReplicated asks nodes to check liveness often, as reconnecting may reach another control plane.
 	featureReplicated = "replicated"
 )

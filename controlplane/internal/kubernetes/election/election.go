@@ -33,7 +33,7 @@ const (
 
 	termAnnotation    = "sluice-gateway.github.io/term"
 	addressAnnotation = "sluice-gateway.github.io/admin-address"
-	// handoverAnnotation repeats the term while Options.CanHandOver is true. Releases up to 0.6.0 do not write it.
+	// handoverAnnotation repeats the term while Options.CanHandOver is true.
 	handoverAnnotation = "sluice-gateway.github.io/handover-term"
 )
 

@@ -9,13 +9,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 // HeaderEffect asks a write or a dry run for its effect, and carries the lines in the response to a write.
-// It is a header because older control planes refuse unknown query parameters.
 const HeaderEffect = "X-Sluice-Effect"
 
 const (
@@ -111,9 +109,6 @@ func Effect(ctx context.Context, fleet Fleet, d Draft) (json.RawMessage, error) 
 		}
 	}
 
-	if errors.As(err, new(*dispatch.UnknownCommandError)) {
-		return nil, errors.New("it needs a newer data plane")
-	}
 	return nil, fmt.Errorf("the data plane failed: %w", err)
 }
 

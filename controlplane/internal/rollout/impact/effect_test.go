@@ -8,7 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/dispatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -35,7 +34,7 @@ func (f fleetOf) Nodes() (nodes []*nodelist.NodeInfo) {
 func (fleetOf) Command(ctx context.Context, node, _, name string, arguments any) (json.RawMessage, error) {
 	switch node {
 	case "old":
-		return nil, &dispatch.UnknownCommandError{Target: "router", Name: name}
+		return nil, fmt.Errorf("unknown command %s", name)
 	case "hung":
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -47,7 +46,7 @@ func TestEffectAsksAFitNodeOrSaysWhyNot(t *testing.T) {
 	for _, c := range []struct{ nodes, name, want string }{
 		{"away", "p", "no data plane is connected"},
 		{"held staged", "p", "no data plane serves the stored configuration"},
-		{"old", "p", "needs a newer data plane"},
+		{"old", "p", "the data plane failed: unknown command effect"},
 		{"hung", "p", "within 5s"},
 		{"old old old echo", "p", `"body":{"name":"p"}`},
 		{"echo", strings.Repeat("<", maxDraftBytes/5), "larger than 4 MiB"},

@@ -64,7 +64,7 @@ func (c *Client) runCompareCommand(name string, arguments json.RawMessage) (any,
 	case "compare-bucket":
 		return c.state.buckets[r.Bucket].compare(r.Hashes), nil
 	}
-	return nil, fmt.Errorf("unknown command %q", name)
+	return nil, fmt.Errorf("%w: %s %s", ErrUnknownCommand, compareTarget, name)
 }
 
 func (b *bucket) compare(hashes []uint64) bucketDifference {

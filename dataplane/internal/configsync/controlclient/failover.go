@@ -69,7 +69,6 @@ func (c *Client) dial(ctx context.Context) (*controldial.Conn, error) {
 		TLS:        c.announceConfigured(tlsFor),
 		Proxy:      c.o.Dial,
 		JoinedName: c.o.JoinedName,
-		Logger:     c.log,
 		GRPC: []grpc.DialOption{
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive)),
 			grpc.WithReadBufferSize(bufferSize), grpc.WithWriteBufferSize(bufferSize),

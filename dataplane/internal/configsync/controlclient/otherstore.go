@@ -86,9 +86,6 @@ func (c *Client) mayReturn(to config.Position, m *configv1.SnapshotChunk) bool {
 		return true
 	}
 	forced := m.GetForcedAt()
-	if forced == nil { // control planes up to 0.6.0 do not say when their store was confirmed
-		return confirmationOf(m) == confirmsAll
-	}
 	return isOlderRevision(leftAt, config.Position{Lineage: to.Lineage, Generation: forced.GetGeneration(), Revision: forced.GetRevision()})
 }
 

@@ -148,6 +148,7 @@ func (s *session) sendResult(r *configv1.CommandResult) {
 	if errors.Is(err, errTooLarge) || errors.Is(err, errTooFast) {
 		r.Result = nil
 		r.Error = err.Error()
+		r.Code = configv1.CommandResult_CODE_FAILED
 		_ = s.send(m) // the receive loop handles a broken stream
 	}
 }

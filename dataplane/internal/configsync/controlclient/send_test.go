@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -60,6 +61,29 @@ func TestOversizedResultBecomesAnError(t *testing.T) {
 	}
 	if r := s.run("error", 1); r.GetError() != "x" {
 		t.Errorf("got the error %q, want it without its invalid UTF-8", r.GetError())
+	}
+}
+
+func TestFailedCommandHasACode(t *testing.T) {
+	t.Parallel()
+	failures := map[configv1.CommandResult_Code]error{
+		configv1.CommandResult_CODE_UNSPECIFIED:     nil,
+		configv1.CommandResult_CODE_FAILED:          errors.New(context.DeadlineExceeded.Error()),
+		configv1.CommandResult_CODE_TIMEOUT:         fmt.Errorf("%w: in a lookup", context.DeadlineExceeded),
+		configv1.CommandResult_CODE_UNKNOWN_COMMAND: fmt.Errorf("%w: node dance", controlclient.ErrUnknownCommand),
+	}
+	c := newFakeControlPlane(t)
+	c.start(&applier{}, func(o *controlclient.Options) {
+		o.Command = func(_ context.Context, _, name string, _ json.RawMessage) (any, error) {
+			return nil, failures[configv1.CommandResult_Code(configv1.CommandResult_Code_value[name])]
+		}
+	})
+
+	s := c.acceptNode(time.Minute)
+	for want, err := range failures {
+		if got := s.run(want.String(), 0).GetCode(); got != want {
+			t.Errorf("the error %v has the code %v, want %v", err, got, want)
+		}
 	}
 }
 

@@ -24,9 +24,8 @@ import (
 const protocolVersion = 1
 
 // supportedFeatures returns the optional features that the node supports; see Hello.features in the proto file.
-// Only a control plane of 0.11.0 reads "one-store".
 func supportedFeatures() []string {
-	return []string{encodingZstd, encodingZstd1, "repair", "manifest", "parts", featureShort, "one-store"}
+	return []string{encodingZstd, encodingZstd1, "repair", "manifest", "parts", featureShort}
 }
 
 const (
@@ -456,7 +455,8 @@ func (s *session) handleCommand(ctx context.Context, m *configv1.Command) {
 	select {
 	case s.slots <- struct{}{}:
 	default:
-		response.Error = "the node is busy with other commands" // control planes decode this text
+		response.Error = "the node is busy with other commands" // a control plane of 0.12.0 reads this text
+		response.Code = configv1.CommandResult_CODE_BUSY
 		s.sendResult(response)
 		return
 	}
@@ -472,9 +472,23 @@ func (s *session) handleCommand(ctx context.Context, m *configv1.Command) {
 		if err != nil {
 			response.Result = nil
 			response.Error = err.Error()
+			response.Code = commandCode(err)
 		}
 		s.sendResult(response)
 	})
+}
+
+// ErrUnknownCommand is wrapped by the error for a command that this version lacks.
+var ErrUnknownCommand = errors.New("unknown command")
+
+func commandCode(err error) configv1.CommandResult_Code {
+	switch {
+	case errors.Is(err, ErrUnknownCommand):
+		return configv1.CommandResult_CODE_UNKNOWN_COMMAND
+	case errors.Is(err, context.DeadlineExceeded):
+		return configv1.CommandResult_CODE_TIMEOUT
+	}
+	return configv1.CommandResult_CODE_FAILED
 }
 
 func (s *session) runCommand(ctx context.Context, m *configv1.Command) (result any, err error) {

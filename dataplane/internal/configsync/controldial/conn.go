@@ -44,13 +44,13 @@ func (s *socket) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (o *Options) newConn(e endpoint, joinedName string) (*Conn, error) {
+func (o *Options) newConn(e endpoint) (*Conn, error) {
 	c := &Conn{Address: e.address, o: *o}
 	host, _, _ := net.SplitHostPort(e.entry)
 	config := o.TLS(host)
-	if joinedName != "" {
+	if o.JoinedName != "" {
 		config = config.Clone()
-		config.ServerName = joinedName
+		config.ServerName = o.JoinedName
 		config.NextProtos = append([]string{clustertls.JoinedProtocol}, config.NextProtos...)
 	}
 	var err error

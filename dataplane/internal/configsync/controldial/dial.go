@@ -16,7 +16,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -44,10 +43,8 @@ type Options struct {
 	Avoid []string
 	// TLS returns the configuration for a host of Addresses.
 	TLS func(host string) *tls.Config
-	// JoinedName, if set, replaces the SNI of a joined node. The SNI from TLS is the second choice.
+	// JoinedName, if set, replaces the SNI of a joined node.
 	JoinedName string
-	// Logger reports a use of that second choice. JoinedName requires it.
-	Logger hclog.Logger
 	// Proxy opens a tunnel, and leaves DNS to the proxy; nil connects directly.
 	Proxy func(ctx context.Context, address string) (net.Conn, error)
 	// LookupHost resolves a name; nil means dial.LookupHost.
@@ -68,7 +65,7 @@ type attemptResult struct {
 }
 
 // Dial connects to the first control plane that is serving, or else to any that responds. With a single
-// address and no JoinedName it does not wait for the connection: the first RPC reports a failure.
+// address it does not wait for the connection: the first RPC reports a failure.
 func Dial(ctx context.Context, o Options) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
@@ -81,8 +78,8 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 		if queue, err = o.resolve(ctx, queue[0].entry); err != nil {
 			return nil, status.Error(codes.Unavailable, err.Error())
 		}
-		if len(queue) == 1 && o.JoinedName == "" {
-			return o.newConn(queue[0], "")
+		if len(queue) == 1 {
+			return o.newConn(queue[0])
 		}
 	}
 	return o.raceEndpoints(ctx, queue)
@@ -151,21 +148,13 @@ func (o *Options) tryEndpoint(ctx context.Context, e endpoint) attemptResult {
 		endpoints, err := o.resolve(ctx, e.entry)
 		return attemptResult{endpoints: endpoints, err: err}
 	}
-	conn, err := o.connect(ctx, e, o.JoinedName)
-	if err == nil || o.JoinedName == "" {
-		return attemptResult{conn: conn, err: err}
-	}
-	conn, secondErr := o.connect(ctx, e, "")
-	if secondErr != nil {
-		return attemptResult{err: err}
-	}
-	o.Logger.Warn("connected with the default server name, because cluster_server_name failed", "error", err)
-	return attemptResult{conn: conn}
+	conn, err := o.connect(ctx, e)
+	return attemptResult{conn: conn, err: err}
 }
 
 // connect returns a connection whose health service has responded.
-func (o *Options) connect(ctx context.Context, e endpoint, joinedName string) (*Conn, error) {
-	conn, err := o.newConn(e, joinedName)
+func (o *Options) connect(ctx context.Context, e endpoint) (*Conn, error) {
+	conn, err := o.newConn(e)
 	if err != nil {
 		return nil, err
 	}

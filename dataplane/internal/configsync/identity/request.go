@@ -126,7 +126,6 @@ func (i *Identity) callOnNewConn(ctx context.Context, clientCert *tls.Certificat
 		Addresses:  i.address,
 		Proxy:      i.o.Dial,
 		JoinedName: i.o.ServerName,
-		Logger:     i.log,
 		TLS:        func(string) *tls.Config { return config },
 		GRPC:       []grpc.DialOption{grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxReceive))},
 	})

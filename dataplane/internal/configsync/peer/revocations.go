@@ -169,9 +169,9 @@ func (n *Node) receiveRevocations(ctx context.Context, conn grpc.ClientConnInter
 	}
 }
 
-// dropListIfRefused stops serving peers if this node is revoked, or its control plane is too old to send a list.
+// dropListIfRefused stops serving peers if this node is revoked.
 func (n *Node) dropListIfRefused(err error) bool {
-	if code := status.Code(err); code != codes.PermissionDenied && code != codes.Unauthenticated && code != codes.Unimplemented {
+	if code := status.Code(err); code != codes.PermissionDenied && code != codes.Unauthenticated {
 		return false
 	}
 	n.updateRevocationList(func(*revocationList) *revocationList { return nil })

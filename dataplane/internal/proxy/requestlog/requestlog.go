@@ -164,7 +164,7 @@ type Query struct {
 type Until struct {
 	// Time is in Unix milliseconds.
 	Time int64 `json:"time"`
-	// Limit replaces all other limits. The control plane raises those for older nodes, which ignore the time.
+	// Limit replaces all other limits.
 	Limit int `json:"limit"`
 }
 

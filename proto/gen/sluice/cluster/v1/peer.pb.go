@@ -186,7 +186,7 @@ type FetchResponse struct {
 	OptionalPlugins []string `protobuf:"bytes,8,rep,name=optional_plugins,json=optionalPlugins,proto3" json:"optional_plugins,omitempty"`
 	// The number of nodes as the peer last knew it, or 0. The same in all messages.
 	Nodes uint32 `protobuf:"varint,4,opt,name=nodes,proto3" json:"nodes,omitempty"`
-	// What the peer knows of cluster-wide counters, in any order. Peers up to 0.7.0 send none.
+	// What the peer knows of cluster-wide counters, in any order.
 	QuotaCounts   []*QuotaCount `protobuf:"bytes,5,rep,name=quota_counts,json=quotaCounts,proto3" json:"quota_counts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -261,6 +261,66 @@ func (Ack_State) EnumDescriptor() ([]byte, []int) {
 	return file_sluice_config_v1_sync_proto_rawDescGZIP(), []int{15, 0}
 }
 
+// Code is the kind of a failure.
+type CommandResult_Code int32
+
+const (
+	// The command has succeeded, or the node runs 0.12.0.
+	CommandResult_CODE_UNSPECIFIED CommandResult_Code = 0
+	// Any other failure. A control plane treats a code that it does not know like this one.
+	CommandResult_CODE_FAILED CommandResult_Code = 1
+	// The node did not run the command, because it runs too many others.
+	CommandResult_CODE_BUSY    CommandResult_Code = 2
+	CommandResult_CODE_TIMEOUT CommandResult_Code = 3
+	// The node's version lacks the command.
+	CommandResult_CODE_UNKNOWN_COMMAND CommandResult_Code = 4
+)
+
+// Enum value maps for CommandResult_Code.
+var (
+	CommandResult_Code_name = map[int32]string{
+		0: "CODE_UNSPECIFIED",
+		1: "CODE_FAILED",
+		2: "CODE_BUSY",
+		3: "CODE_TIMEOUT",
+		4: "CODE_UNKNOWN_COMMAND",
+	}
+	CommandResult_Code_value = map[string]int32{
+		"CODE_UNSPECIFIED":     0,
+		"CODE_FAILED":          1,
+		"CODE_BUSY":            2,
+		"CODE_TIMEOUT":         3,
+		"CODE_UNKNOWN_COMMAND": 4,
+	}
+)
+
+func (x CommandResult_Code) Enum() *CommandResult_Code {
+	p := new(CommandResult_Code)
+	*p = x
+	return p
+}
+
+func (x CommandResult_Code) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CommandResult_Code) Descriptor() protoreflect.EnumDescriptor {
+	return file_sluice_config_v1_sync_proto_enumTypes[4].Descriptor()
+}
+
+func (CommandResult_Code) Type() protoreflect.EnumType {
+	return &file_sluice_config_v1_sync_proto_enumTypes[4]
+}
+
+func (x CommandResult_Code) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CommandResult_Code.Descriptor instead.
+func (CommandResult_Code) EnumDescriptor() ([]byte, []int) {
+	return file_sluice_config_v1_sync_proto_rawDescGZIP(), []int{24, 0}
+}
+
 // Op is the operation.
 type EntityWrite_Op int32
 
@@ -301,11 +361,11 @@ func (x EntityWrite_Op) String() string {
 }
 
 func (EntityWrite_Op) Descriptor() protoreflect.EnumDescriptor {
-	return file_sluice_config_v1_sync_proto_enumTypes[4].Descriptor()
+	return file_sluice_config_v1_sync_proto_enumTypes[5].Descriptor()
 }
 
 func (EntityWrite_Op) Type() protoreflect.EnumType {
-	return &file_sluice_config_v1_sync_proto_enumTypes[4]
+	return &file_sluice_config_v1_sync_proto_enumTypes[5]
 }
 
 func (x EntityWrite_Op) Number() protoreflect.EnumNumber {
@@ -372,11 +432,11 @@ func (x Answer_Outcome) String() string {
 }
 
 func (Answer_Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_sluice_config_v1_sync_proto_enumTypes[5].Descriptor()
+	return file_sluice_config_v1_sync_proto_enumTypes[6].Descriptor()
 }
 
 func (Answer_Outcome) Type() protoreflect.EnumType {
-	return &file_sluice_config_v1_sync_proto_enumTypes[5]
+	return &file_sluice_config_v1_sync_proto_enumTypes[6]
 }
 
 func (x Answer_Outcome) Number() protoreflect.EnumNumber {
@@ -867,7 +927,6 @@ type Hello struct {
 	//   manifest  Manifest, and snapshots without the chunks that the node has
 	//   parts     deltas split into chunks
 	//   short     short positions
-	//   one-store the node rejects snapshots as SnapshotChunk.removal_intended describes
 	Features []string `protobuf:"bytes,10,rep,name=features,proto3" json:"features,omitempty"`
 	// Origin of the served configuration: none, cache, stream, file or peer.
 	Source string `protobuf:"bytes,11,opt,name=source,proto3" json:"source,omitempty"`
@@ -1113,9 +1172,9 @@ type Welcome struct {
 	// stream. Empty if the control plane does not report it.
 	DefaultWorkspaceId string `protobuf:"bytes,10,opt,name=default_workspace_id,json=defaultWorkspaceId,proto3" json:"default_workspace_id,omitempty"`
 	// The role of each plugin that the control plane has, by name, for a node that cannot build
-	// one. Control planes up to 0.6.0 send none.
+	// one.
 	PluginRoles map[string]PluginRole `protobuf:"bytes,11,rep,name=plugin_roles,json=pluginRoles,proto3" json:"plugin_roles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value,enum=sluice.config.v1.PluginRole"`
-	// How many nodes are connected, including this one. Control planes up to 0.7.0 send 0.
+	// How many nodes are connected, including this one.
 	Nodes         uint32 `protobuf:"varint,12,opt,name=nodes,proto3" json:"nodes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1507,7 +1566,7 @@ type SnapshotChunk struct {
 	DefaultWorkspaceOnly bool `protobuf:"varint,12,opt,name=default_workspace_only,json=defaultWorkspaceOnly,proto3" json:"default_workspace_only,omitempty"`
 	// The generation and revision of the store's last restore or forced release, or 0 for none. A node
 	// that has left the store since then rejects the snapshot, with an EntityError whose field is
-	// "former_lineage". It is unset in a delta, and by control planes up to 0.6.0.
+	// "former_lineage". It is unset in a delta.
 	ForcedAt      *Position `protobuf:"bytes,13,opt,name=forced_at,json=forcedAt,proto3" json:"forced_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1966,8 +2025,7 @@ type Ack struct {
 	// Time from receiving the last byte to serving, in microseconds.
 	ApplyUs uint64 `protobuf:"varint,5,opt,name=apply_us,json=applyUs,proto3" json:"apply_us,omitempty"`
 	// With STATE_APPLIED, everything that the node holds back; unset if nothing. When that
-	// changes without a new position, the node repeats the ack. A control plane that reads
-	// this field announces the feature "held-back".
+	// changes without a new position, the node repeats the ack.
 	HeldBack      *HeldBack `protobuf:"bytes,6,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2053,8 +2111,8 @@ type HeldBack struct {
 	// The number of all held-back entities.
 	Total uint32 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
 	// IDs of all workspaces that have a held-back entity which is not listed; an empty ID stands for the
-	// default workspace and for global entities. The list is empty if there are more than 100, and from a
-	// node of 0.7.0 or earlier: any workspace may then have one.
+	// default workspace and for global entities. The list is empty if there are more than 100: any
+	// workspace may then have one.
 	UnlistedWorkspaces []string `protobuf:"bytes,3,rep,name=unlisted_workspaces,json=unlistedWorkspaces,proto3" json:"unlisted_workspaces,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -2488,7 +2546,7 @@ func (x *TrafficSlice) GetSeries() []*TrafficSeries {
 type TrafficSeries struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// IDs; empty for the default workspace, and for requests without a route or service.
-	// The route "*" aggregates the service's routes beyond the series limit; up to 0.6.0, the workspace's.
+	// The route "*" aggregates the service's routes beyond the series limit.
 	Workspace string `protobuf:"bytes,1,opt,name=workspace,proto3" json:"workspace,omitempty"`
 	Service   string `protobuf:"bytes,2,opt,name=service,proto3" json:"service,omitempty"`
 	Route     string `protobuf:"bytes,3,opt,name=route,proto3" json:"route,omitempty"`
@@ -2729,8 +2787,9 @@ type CommandResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Result as JSON; empty when error is set.
-	Result        []byte `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
-	Error         string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	Result        []byte             `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
+	Error         string             `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	Code          CommandResult_Code `protobuf:"varint,4,opt,name=code,proto3,enum=sluice.config.v1.CommandResult_Code" json:"code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2784,6 +2843,13 @@ func (x *CommandResult) GetError() string {
 		return x.Error
 	}
 	return ""
+}
+
+func (x *CommandResult) GetCode() CommandResult_Code {
+	if x != nil {
+		return x.Code
+	}
+	return CommandResult_CODE_UNSPECIFIED
 }
 
 // Goodbye ends a stream from the control plane's side.
@@ -3238,7 +3304,6 @@ type LeaseRequests struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Requests []*LeaseRequest        `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
 	// The requests set fresh, so the control plane may forget the process as soon as it is gone.
-	// Nodes up to 0.7.0 do not.
 	Foldable      bool `protobuf:"varint,2,opt,name=foldable,proto3" json:"foldable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4041,11 +4106,18 @@ const file_sluice_config_v1_sync_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x1c\n" +
-	"\targuments\x18\x04 \x01(\fR\targuments\"M\n" +
+	"\targuments\x18\x04 \x01(\fR\targuments\"\xf1\x01\n" +
 	"\rCommandResult\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06result\x18\x02 \x01(\fR\x06result\x12\x14\n" +
-	"\x05error\x18\x03 \x01(\tR\x05error\"s\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\x128\n" +
+	"\x04code\x18\x04 \x01(\x0e2$.sluice.config.v1.CommandResult.CodeR\x04code\"h\n" +
+	"\x04Code\x12\x14\n" +
+	"\x10CODE_UNSPECIFIED\x10\x00\x12\x0f\n" +
+	"\vCODE_FAILED\x10\x01\x12\r\n" +
+	"\tCODE_BUSY\x10\x02\x12\x10\n" +
+	"\fCODE_TIMEOUT\x10\x03\x12\x18\n" +
+	"\x14CODE_UNKNOWN_COMMAND\x10\x04\"s\n" +
 	"\aGoodbye\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12$\n" +
 	"\x0eretry_after_ms\x18\x02 \x01(\rR\fretryAfterMs\x12*\n" +
@@ -4165,125 +4237,127 @@ func file_sluice_config_v1_sync_proto_rawDescGZIP() []byte {
 	return file_sluice_config_v1_sync_proto_rawDescData
 }
 
-var file_sluice_config_v1_sync_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_sluice_config_v1_sync_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
 var file_sluice_config_v1_sync_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_sluice_config_v1_sync_proto_goTypes = []any{
-	(PluginRole)(0),        // 0: sluice.config.v1.PluginRole
-	(Welcome_Plan)(0),      // 1: sluice.config.v1.Welcome.Plan
-	(Change_Op)(0),         // 2: sluice.config.v1.Change.Op
-	(Ack_State)(0),         // 3: sluice.config.v1.Ack.State
-	(EntityWrite_Op)(0),    // 4: sluice.config.v1.EntityWrite.Op
-	(Answer_Outcome)(0),    // 5: sluice.config.v1.Answer.Outcome
-	(*SyncRequest)(nil),    // 6: sluice.config.v1.SyncRequest
-	(*SyncResponse)(nil),   // 7: sluice.config.v1.SyncResponse
-	(*Position)(nil),       // 8: sluice.config.v1.Position
-	(*Hello)(nil),          // 9: sluice.config.v1.Hello
-	(*Plugin)(nil),         // 10: sluice.config.v1.Plugin
-	(*Welcome)(nil),        // 11: sluice.config.v1.Welcome
-	(*Frame)(nil),          // 12: sluice.config.v1.Frame
-	(*ChangeList)(nil),     // 13: sluice.config.v1.ChangeList
-	(*Change)(nil),         // 14: sluice.config.v1.Change
-	(*SnapshotChunk)(nil),  // 15: sluice.config.v1.SnapshotChunk
-	(*InventoryQuery)(nil), // 16: sluice.config.v1.InventoryQuery
-	(*Inventory)(nil),      // 17: sluice.config.v1.Inventory
-	(*BucketEntities)(nil), // 18: sluice.config.v1.BucketEntities
-	(*Manifest)(nil),       // 19: sluice.config.v1.Manifest
-	(*ManifestChunk)(nil),  // 20: sluice.config.v1.ManifestChunk
-	(*Ack)(nil),            // 21: sluice.config.v1.Ack
-	(*HeldBack)(nil),       // 22: sluice.config.v1.HeldBack
-	(*HeldEntity)(nil),     // 23: sluice.config.v1.HeldEntity
-	(*EntityError)(nil),    // 24: sluice.config.v1.EntityError
-	(*Beat)(nil),           // 25: sluice.config.v1.Beat
-	(*Traffic)(nil),        // 26: sluice.config.v1.Traffic
-	(*TrafficSlice)(nil),   // 27: sluice.config.v1.TrafficSlice
-	(*TrafficSeries)(nil),  // 28: sluice.config.v1.TrafficSeries
-	(*Command)(nil),        // 29: sluice.config.v1.Command
-	(*CommandResult)(nil),  // 30: sluice.config.v1.CommandResult
-	(*Goodbye)(nil),        // 31: sluice.config.v1.Goodbye
-	(*Ask)(nil),            // 32: sluice.config.v1.Ask
-	(*UsageBatch)(nil),     // 33: sluice.config.v1.UsageBatch
-	(*EntityWrites)(nil),   // 34: sluice.config.v1.EntityWrites
-	(*EntityWrite)(nil),    // 35: sluice.config.v1.EntityWrite
-	(*LeaseRequests)(nil),  // 36: sluice.config.v1.LeaseRequests
-	(*LeaseRequest)(nil),   // 37: sluice.config.v1.LeaseRequest
-	(*NoticeCursor)(nil),   // 38: sluice.config.v1.NoticeCursor
-	(*CounterNotices)(nil), // 39: sluice.config.v1.CounterNotices
-	(*Answer)(nil),         // 40: sluice.config.v1.Answer
-	(*QuotaReset)(nil),     // 41: sluice.config.v1.QuotaReset
-	(*LeaseGrant)(nil),     // 42: sluice.config.v1.LeaseGrant
-	nil,                    // 43: sluice.config.v1.Hello.LabelsEntry
-	nil,                    // 44: sluice.config.v1.Welcome.PluginRolesEntry
+	(PluginRole)(0),         // 0: sluice.config.v1.PluginRole
+	(Welcome_Plan)(0),       // 1: sluice.config.v1.Welcome.Plan
+	(Change_Op)(0),          // 2: sluice.config.v1.Change.Op
+	(Ack_State)(0),          // 3: sluice.config.v1.Ack.State
+	(CommandResult_Code)(0), // 4: sluice.config.v1.CommandResult.Code
+	(EntityWrite_Op)(0),     // 5: sluice.config.v1.EntityWrite.Op
+	(Answer_Outcome)(0),     // 6: sluice.config.v1.Answer.Outcome
+	(*SyncRequest)(nil),     // 7: sluice.config.v1.SyncRequest
+	(*SyncResponse)(nil),    // 8: sluice.config.v1.SyncResponse
+	(*Position)(nil),        // 9: sluice.config.v1.Position
+	(*Hello)(nil),           // 10: sluice.config.v1.Hello
+	(*Plugin)(nil),          // 11: sluice.config.v1.Plugin
+	(*Welcome)(nil),         // 12: sluice.config.v1.Welcome
+	(*Frame)(nil),           // 13: sluice.config.v1.Frame
+	(*ChangeList)(nil),      // 14: sluice.config.v1.ChangeList
+	(*Change)(nil),          // 15: sluice.config.v1.Change
+	(*SnapshotChunk)(nil),   // 16: sluice.config.v1.SnapshotChunk
+	(*InventoryQuery)(nil),  // 17: sluice.config.v1.InventoryQuery
+	(*Inventory)(nil),       // 18: sluice.config.v1.Inventory
+	(*BucketEntities)(nil),  // 19: sluice.config.v1.BucketEntities
+	(*Manifest)(nil),        // 20: sluice.config.v1.Manifest
+	(*ManifestChunk)(nil),   // 21: sluice.config.v1.ManifestChunk
+	(*Ack)(nil),             // 22: sluice.config.v1.Ack
+	(*HeldBack)(nil),        // 23: sluice.config.v1.HeldBack
+	(*HeldEntity)(nil),      // 24: sluice.config.v1.HeldEntity
+	(*EntityError)(nil),     // 25: sluice.config.v1.EntityError
+	(*Beat)(nil),            // 26: sluice.config.v1.Beat
+	(*Traffic)(nil),         // 27: sluice.config.v1.Traffic
+	(*TrafficSlice)(nil),    // 28: sluice.config.v1.TrafficSlice
+	(*TrafficSeries)(nil),   // 29: sluice.config.v1.TrafficSeries
+	(*Command)(nil),         // 30: sluice.config.v1.Command
+	(*CommandResult)(nil),   // 31: sluice.config.v1.CommandResult
+	(*Goodbye)(nil),         // 32: sluice.config.v1.Goodbye
+	(*Ask)(nil),             // 33: sluice.config.v1.Ask
+	(*UsageBatch)(nil),      // 34: sluice.config.v1.UsageBatch
+	(*EntityWrites)(nil),    // 35: sluice.config.v1.EntityWrites
+	(*EntityWrite)(nil),     // 36: sluice.config.v1.EntityWrite
+	(*LeaseRequests)(nil),   // 37: sluice.config.v1.LeaseRequests
+	(*LeaseRequest)(nil),    // 38: sluice.config.v1.LeaseRequest
+	(*NoticeCursor)(nil),    // 39: sluice.config.v1.NoticeCursor
+	(*CounterNotices)(nil),  // 40: sluice.config.v1.CounterNotices
+	(*Answer)(nil),          // 41: sluice.config.v1.Answer
+	(*QuotaReset)(nil),      // 42: sluice.config.v1.QuotaReset
+	(*LeaseGrant)(nil),      // 43: sluice.config.v1.LeaseGrant
+	nil,                     // 44: sluice.config.v1.Hello.LabelsEntry
+	nil,                     // 45: sluice.config.v1.Welcome.PluginRolesEntry
 }
 var file_sluice_config_v1_sync_proto_depIdxs = []int32{
-	9,  // 0: sluice.config.v1.SyncRequest.hello:type_name -> sluice.config.v1.Hello
-	21, // 1: sluice.config.v1.SyncRequest.ack:type_name -> sluice.config.v1.Ack
-	25, // 2: sluice.config.v1.SyncRequest.beat:type_name -> sluice.config.v1.Beat
-	30, // 3: sluice.config.v1.SyncRequest.command_result:type_name -> sluice.config.v1.CommandResult
-	32, // 4: sluice.config.v1.SyncRequest.ask:type_name -> sluice.config.v1.Ask
-	17, // 5: sluice.config.v1.SyncRequest.inventory:type_name -> sluice.config.v1.Inventory
-	26, // 6: sluice.config.v1.SyncRequest.traffic:type_name -> sluice.config.v1.Traffic
-	11, // 7: sluice.config.v1.SyncResponse.welcome:type_name -> sluice.config.v1.Welcome
-	12, // 8: sluice.config.v1.SyncResponse.frame:type_name -> sluice.config.v1.Frame
-	15, // 9: sluice.config.v1.SyncResponse.snapshot_chunk:type_name -> sluice.config.v1.SnapshotChunk
-	25, // 10: sluice.config.v1.SyncResponse.beat:type_name -> sluice.config.v1.Beat
-	29, // 11: sluice.config.v1.SyncResponse.command:type_name -> sluice.config.v1.Command
-	31, // 12: sluice.config.v1.SyncResponse.goodbye:type_name -> sluice.config.v1.Goodbye
-	40, // 13: sluice.config.v1.SyncResponse.answer:type_name -> sluice.config.v1.Answer
-	16, // 14: sluice.config.v1.SyncResponse.inventory_query:type_name -> sluice.config.v1.InventoryQuery
-	19, // 15: sluice.config.v1.SyncResponse.manifest:type_name -> sluice.config.v1.Manifest
-	10, // 16: sluice.config.v1.Hello.plugins:type_name -> sluice.config.v1.Plugin
-	43, // 17: sluice.config.v1.Hello.labels:type_name -> sluice.config.v1.Hello.LabelsEntry
-	8,  // 18: sluice.config.v1.Hello.position:type_name -> sluice.config.v1.Position
-	8,  // 19: sluice.config.v1.Hello.refused:type_name -> sluice.config.v1.Position
-	24, // 20: sluice.config.v1.Hello.refusals:type_name -> sluice.config.v1.EntityError
-	22, // 21: sluice.config.v1.Hello.held_back:type_name -> sluice.config.v1.HeldBack
+	10, // 0: sluice.config.v1.SyncRequest.hello:type_name -> sluice.config.v1.Hello
+	22, // 1: sluice.config.v1.SyncRequest.ack:type_name -> sluice.config.v1.Ack
+	26, // 2: sluice.config.v1.SyncRequest.beat:type_name -> sluice.config.v1.Beat
+	31, // 3: sluice.config.v1.SyncRequest.command_result:type_name -> sluice.config.v1.CommandResult
+	33, // 4: sluice.config.v1.SyncRequest.ask:type_name -> sluice.config.v1.Ask
+	18, // 5: sluice.config.v1.SyncRequest.inventory:type_name -> sluice.config.v1.Inventory
+	27, // 6: sluice.config.v1.SyncRequest.traffic:type_name -> sluice.config.v1.Traffic
+	12, // 7: sluice.config.v1.SyncResponse.welcome:type_name -> sluice.config.v1.Welcome
+	13, // 8: sluice.config.v1.SyncResponse.frame:type_name -> sluice.config.v1.Frame
+	16, // 9: sluice.config.v1.SyncResponse.snapshot_chunk:type_name -> sluice.config.v1.SnapshotChunk
+	26, // 10: sluice.config.v1.SyncResponse.beat:type_name -> sluice.config.v1.Beat
+	30, // 11: sluice.config.v1.SyncResponse.command:type_name -> sluice.config.v1.Command
+	32, // 12: sluice.config.v1.SyncResponse.goodbye:type_name -> sluice.config.v1.Goodbye
+	41, // 13: sluice.config.v1.SyncResponse.answer:type_name -> sluice.config.v1.Answer
+	17, // 14: sluice.config.v1.SyncResponse.inventory_query:type_name -> sluice.config.v1.InventoryQuery
+	20, // 15: sluice.config.v1.SyncResponse.manifest:type_name -> sluice.config.v1.Manifest
+	11, // 16: sluice.config.v1.Hello.plugins:type_name -> sluice.config.v1.Plugin
+	44, // 17: sluice.config.v1.Hello.labels:type_name -> sluice.config.v1.Hello.LabelsEntry
+	9,  // 18: sluice.config.v1.Hello.position:type_name -> sluice.config.v1.Position
+	9,  // 19: sluice.config.v1.Hello.refused:type_name -> sluice.config.v1.Position
+	25, // 20: sluice.config.v1.Hello.refusals:type_name -> sluice.config.v1.EntityError
+	23, // 21: sluice.config.v1.Hello.held_back:type_name -> sluice.config.v1.HeldBack
 	1,  // 22: sluice.config.v1.Welcome.plan:type_name -> sluice.config.v1.Welcome.Plan
-	8,  // 23: sluice.config.v1.Welcome.head:type_name -> sluice.config.v1.Position
-	44, // 24: sluice.config.v1.Welcome.plugin_roles:type_name -> sluice.config.v1.Welcome.PluginRolesEntry
-	8,  // 25: sluice.config.v1.Frame.from:type_name -> sluice.config.v1.Position
-	8,  // 26: sluice.config.v1.Frame.to:type_name -> sluice.config.v1.Position
-	14, // 27: sluice.config.v1.Frame.changes:type_name -> sluice.config.v1.Change
-	14, // 28: sluice.config.v1.ChangeList.changes:type_name -> sluice.config.v1.Change
+	9,  // 23: sluice.config.v1.Welcome.head:type_name -> sluice.config.v1.Position
+	45, // 24: sluice.config.v1.Welcome.plugin_roles:type_name -> sluice.config.v1.Welcome.PluginRolesEntry
+	9,  // 25: sluice.config.v1.Frame.from:type_name -> sluice.config.v1.Position
+	9,  // 26: sluice.config.v1.Frame.to:type_name -> sluice.config.v1.Position
+	15, // 27: sluice.config.v1.Frame.changes:type_name -> sluice.config.v1.Change
+	15, // 28: sluice.config.v1.ChangeList.changes:type_name -> sluice.config.v1.Change
 	2,  // 29: sluice.config.v1.Change.op:type_name -> sluice.config.v1.Change.Op
-	8,  // 30: sluice.config.v1.SnapshotChunk.to:type_name -> sluice.config.v1.Position
-	14, // 31: sluice.config.v1.SnapshotChunk.changes:type_name -> sluice.config.v1.Change
-	8,  // 32: sluice.config.v1.SnapshotChunk.from:type_name -> sluice.config.v1.Position
-	8,  // 33: sluice.config.v1.SnapshotChunk.forced_at:type_name -> sluice.config.v1.Position
-	8,  // 34: sluice.config.v1.Inventory.position:type_name -> sluice.config.v1.Position
-	18, // 35: sluice.config.v1.Inventory.entities:type_name -> sluice.config.v1.BucketEntities
-	8,  // 36: sluice.config.v1.Manifest.to:type_name -> sluice.config.v1.Position
-	20, // 37: sluice.config.v1.Manifest.chunks:type_name -> sluice.config.v1.ManifestChunk
+	9,  // 30: sluice.config.v1.SnapshotChunk.to:type_name -> sluice.config.v1.Position
+	15, // 31: sluice.config.v1.SnapshotChunk.changes:type_name -> sluice.config.v1.Change
+	9,  // 32: sluice.config.v1.SnapshotChunk.from:type_name -> sluice.config.v1.Position
+	9,  // 33: sluice.config.v1.SnapshotChunk.forced_at:type_name -> sluice.config.v1.Position
+	9,  // 34: sluice.config.v1.Inventory.position:type_name -> sluice.config.v1.Position
+	19, // 35: sluice.config.v1.Inventory.entities:type_name -> sluice.config.v1.BucketEntities
+	9,  // 36: sluice.config.v1.Manifest.to:type_name -> sluice.config.v1.Position
+	21, // 37: sluice.config.v1.Manifest.chunks:type_name -> sluice.config.v1.ManifestChunk
 	3,  // 38: sluice.config.v1.Ack.state:type_name -> sluice.config.v1.Ack.State
-	8,  // 39: sluice.config.v1.Ack.position:type_name -> sluice.config.v1.Position
-	24, // 40: sluice.config.v1.Ack.errors:type_name -> sluice.config.v1.EntityError
-	8,  // 41: sluice.config.v1.Ack.serving:type_name -> sluice.config.v1.Position
-	22, // 42: sluice.config.v1.Ack.held_back:type_name -> sluice.config.v1.HeldBack
-	23, // 43: sluice.config.v1.HeldBack.entities:type_name -> sluice.config.v1.HeldEntity
-	24, // 44: sluice.config.v1.HeldEntity.error:type_name -> sluice.config.v1.EntityError
-	8,  // 45: sluice.config.v1.Beat.position:type_name -> sluice.config.v1.Position
-	27, // 46: sluice.config.v1.Traffic.slices:type_name -> sluice.config.v1.TrafficSlice
-	28, // 47: sluice.config.v1.TrafficSlice.series:type_name -> sluice.config.v1.TrafficSeries
-	34, // 48: sluice.config.v1.Ask.entity_writes:type_name -> sluice.config.v1.EntityWrites
-	36, // 49: sluice.config.v1.Ask.lease_requests:type_name -> sluice.config.v1.LeaseRequests
-	38, // 50: sluice.config.v1.Ask.notices_after:type_name -> sluice.config.v1.NoticeCursor
-	33, // 51: sluice.config.v1.Ask.usage_batch:type_name -> sluice.config.v1.UsageBatch
-	35, // 52: sluice.config.v1.EntityWrites.writes:type_name -> sluice.config.v1.EntityWrite
-	4,  // 53: sluice.config.v1.EntityWrite.op:type_name -> sluice.config.v1.EntityWrite.Op
-	37, // 54: sluice.config.v1.LeaseRequests.requests:type_name -> sluice.config.v1.LeaseRequest
-	38, // 55: sluice.config.v1.CounterNotices.cursor:type_name -> sluice.config.v1.NoticeCursor
-	5,  // 56: sluice.config.v1.Answer.outcome:type_name -> sluice.config.v1.Answer.Outcome
-	8,  // 57: sluice.config.v1.Answer.position:type_name -> sluice.config.v1.Position
-	42, // 58: sluice.config.v1.Answer.grants:type_name -> sluice.config.v1.LeaseGrant
-	39, // 59: sluice.config.v1.Answer.notices:type_name -> sluice.config.v1.CounterNotices
-	41, // 60: sluice.config.v1.Answer.quota_resets:type_name -> sluice.config.v1.QuotaReset
-	0,  // 61: sluice.config.v1.Welcome.PluginRolesEntry.value:type_name -> sluice.config.v1.PluginRole
-	6,  // 62: sluice.config.v1.SyncService.Sync:input_type -> sluice.config.v1.SyncRequest
-	7,  // 63: sluice.config.v1.SyncService.Sync:output_type -> sluice.config.v1.SyncResponse
-	63, // [63:64] is the sub-list for method output_type
-	62, // [62:63] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	9,  // 39: sluice.config.v1.Ack.position:type_name -> sluice.config.v1.Position
+	25, // 40: sluice.config.v1.Ack.errors:type_name -> sluice.config.v1.EntityError
+	9,  // 41: sluice.config.v1.Ack.serving:type_name -> sluice.config.v1.Position
+	23, // 42: sluice.config.v1.Ack.held_back:type_name -> sluice.config.v1.HeldBack
+	24, // 43: sluice.config.v1.HeldBack.entities:type_name -> sluice.config.v1.HeldEntity
+	25, // 44: sluice.config.v1.HeldEntity.error:type_name -> sluice.config.v1.EntityError
+	9,  // 45: sluice.config.v1.Beat.position:type_name -> sluice.config.v1.Position
+	28, // 46: sluice.config.v1.Traffic.slices:type_name -> sluice.config.v1.TrafficSlice
+	29, // 47: sluice.config.v1.TrafficSlice.series:type_name -> sluice.config.v1.TrafficSeries
+	4,  // 48: sluice.config.v1.CommandResult.code:type_name -> sluice.config.v1.CommandResult.Code
+	35, // 49: sluice.config.v1.Ask.entity_writes:type_name -> sluice.config.v1.EntityWrites
+	37, // 50: sluice.config.v1.Ask.lease_requests:type_name -> sluice.config.v1.LeaseRequests
+	39, // 51: sluice.config.v1.Ask.notices_after:type_name -> sluice.config.v1.NoticeCursor
+	34, // 52: sluice.config.v1.Ask.usage_batch:type_name -> sluice.config.v1.UsageBatch
+	36, // 53: sluice.config.v1.EntityWrites.writes:type_name -> sluice.config.v1.EntityWrite
+	5,  // 54: sluice.config.v1.EntityWrite.op:type_name -> sluice.config.v1.EntityWrite.Op
+	38, // 55: sluice.config.v1.LeaseRequests.requests:type_name -> sluice.config.v1.LeaseRequest
+	39, // 56: sluice.config.v1.CounterNotices.cursor:type_name -> sluice.config.v1.NoticeCursor
+	6,  // 57: sluice.config.v1.Answer.outcome:type_name -> sluice.config.v1.Answer.Outcome
+	9,  // 58: sluice.config.v1.Answer.position:type_name -> sluice.config.v1.Position
+	43, // 59: sluice.config.v1.Answer.grants:type_name -> sluice.config.v1.LeaseGrant
+	40, // 60: sluice.config.v1.Answer.notices:type_name -> sluice.config.v1.CounterNotices
+	42, // 61: sluice.config.v1.Answer.quota_resets:type_name -> sluice.config.v1.QuotaReset
+	0,  // 62: sluice.config.v1.Welcome.PluginRolesEntry.value:type_name -> sluice.config.v1.PluginRole
+	7,  // 63: sluice.config.v1.SyncService.Sync:input_type -> sluice.config.v1.SyncRequest
+	8,  // 64: sluice.config.v1.SyncService.Sync:output_type -> sluice.config.v1.SyncResponse
+	64, // [64:65] is the sub-list for method output_type
+	63, // [63:64] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_sluice_config_v1_sync_proto_init() }
@@ -4325,7 +4399,7 @@ func file_sluice_config_v1_sync_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_sluice_config_v1_sync_proto_rawDesc), len(file_sluice_config_v1_sync_proto_rawDesc)),
-			NumEnums:      6,
+			NumEnums:      7,
 			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
