@@ -71,7 +71,7 @@ require (
 	github.com/bufbuild/protocompile v0.14.1 // indirect
 	github.com/cenkalti/backoff/v4 v4.3.0 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
-	github.com/corazawaf/coraza-coreruleset/crs/v4 v4.30.0 // indirect
+	github.com/corazawaf/coraza-coreruleset/crs/v4 v4.32.0 // indirect
 	github.com/corazawaf/coraza/v3 v3.9.0 // indirect
 	github.com/corazawaf/libinjection-go v0.3.7 // indirect
 	github.com/coreos/go-oidc/v3 v3.22.0 // indirect

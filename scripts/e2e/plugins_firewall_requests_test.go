@@ -113,7 +113,7 @@ func textsInEveryPlace() (all []firewallRequest) {
 // stockFalseAlarms are refused by rules that the defaults change in Go, which ModSecurity therefore has unchanged.
 func stockFalseAlarms() []firewallRequest {
 	return []firewallRequest{
-		firewallPost("time in a sentence", 403, jsonMedia, jsonNote("Last time it was closed again")),
+		firewallPost("time in a sentence", 403, jsonMedia, jsonNote("Next time make sure to call me.")),
 		firewallPost("capital after a line break", 403, jsonMedia, jsonNote("Thanks.\nMake sure to call me.")),
 		firewallPost("aside after sleep", 403, jsonMedia, jsonNote("I could not sleep (again) last night.")),
 		firewallPost("Thai", 403, jsonMedia, jsonNote("ตัวมันเอง")),

@@ -17,6 +17,7 @@ func adaptCoreRule(d seclang.Directive) seclang.Directive {
 		return d
 	}
 	d.Args = slices.Clone(d.Args)
+	acceptPlainLists(d)
 
 	switch operator := d.Args[1]; {
 	case operator == "@pmFromFile restricted-files.data", operator == "@pmFromFile ai-critical-artifacts.data":
@@ -29,7 +30,7 @@ func adaptCoreRule(d seclang.Directive) seclang.Directive {
 		d.Args[1] = `@rx (?i)(?:^|[^/])` + operators + `(?:[^\w=]|$|(?-i:[A-Z][a-z]))`
 	case hasAction(d, "id", shellRules...):
 		d.Args[1] = adaptShellOperator(operator)
-	case operator == coreClosingTag:
+	case strings.HasPrefix(operator, coreClosingTag):
 		d.Args[1] = latinClosingTag
 	}
 
@@ -44,6 +45,7 @@ func adaptCoreRule(d seclang.Directive) seclang.Directive {
 func asStock(d seclang.Directive) seclang.Directive {
 	if d.Is("SecRule") {
 		d.Args = slices.Clone(d.Args)
+		acceptPlainLists(d)
 		d.Args[1] = anchorToLines(strings.ReplaceAll(d.Args[1], coreGap, commandGap))
 	}
 	return d

@@ -71,6 +71,7 @@ var setUpCoraza = sync.OnceFunc(func() {
 
 	plugins.RegisterTransformation(lookalikesStep, escapeLookalikes)
 	plugins.RegisterTransformation(dottedNamesStep, hideDottedNames)
+	plugins.RegisterTransformation(pipesStep, addPipes)
 	for _, syntax := range callSyntaxes {
 		plugins.RegisterTransformation(syntax.step, syntax.hideAsides)
 	}

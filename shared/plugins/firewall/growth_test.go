@@ -88,10 +88,12 @@ func TestOrdinaryRulesDoNotGrow(t *testing.T) {
 		}
 	}
 
-	// An operator can paste any file of the Core Rule Set.
+	// An operator can paste any file of the Core Rule Set but that for SQL. Some of its rules collect all values that match, and
+	// others read them back, for which checkGrowth finds no bound. Include loads that file too.
 	for _, file := range bundled().core {
-		if err := checkGrowth(file.directives); err != nil {
-			t.Errorf("%s: %v", file.path, err)
+		collects := strings.HasSuffix(file.path, "SQLI.conf")
+		if err := checkGrowth(file.directives); (err != nil) != collects {
+			t.Errorf("%s: got %v, want a refusal: %t", file.path, err, collects)
 		}
 	}
 }

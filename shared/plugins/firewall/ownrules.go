@@ -17,6 +17,7 @@ func adaptOwnRules(directives []seclang.Directive) {
 		chain = append(chain, actions...)
 
 		if d.Is("SecRule") {
+			d.Args[1] = replaceFormerList(d.Args[1])
 			if !urlTargets.MatchString(d.Args[0]) { // or ?x=%0A/health would meet a rule for ^/health
 				d.Args[1] = anchorToLines(d.Args[1])
 			}

@@ -92,6 +92,7 @@ var lookalikes = sync.OnceValue(func() map[rune]bool {
 // Rule 941310 reads the bytes BC and BE as < and >, and needs a closing tag. In UTF-8 they end letters such as м and о, so
 // "км/ч" before an о is one. With the defaults, the name of the tag begins with a Latin letter, and ends at the first >.
 const (
-	coreClosingTag  = `@rx \x{bc}[\s\x0b]*/[\s\x0b]*[^>\x{be}]*[>\x{be}]|<[\s\x0b]*/[\s\x0b]*[^\x{be}]*\x{be}`
+	// coreClosingTag is how the operator begins.
+	coreClosingTag  = `@rx \x{bc}[\s\x0b]*/`
 	latinClosingTag = `@rx \x{bc}[\s\x0b]*/[\s\x0b]*[A-Za-z][^>\x{be}]*[>\x{be}]|<[\s\x0b]*/[\s\x0b]*[A-Za-z][^>\x{be}]*\x{be}`
 )

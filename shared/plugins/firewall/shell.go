@@ -4,8 +4,8 @@ import "strings"
 
 // shellRules are the rules of paranoia level 1 that look for a Unix command. They take English for one in two ways:
 //
-//   - Anything may stand between "time", "watch", "command", "env" or "eval" and a command, so "Last time it was closed again"
-//     runs sed. Drop this change when https://github.com/coreruleset/coreruleset/issues/4356 is fixed.
+//   - The wrappers "time", "watch", "command", "env" and "eval" count anywhere, so "Next time make sure" runs make.
+//     Drop this change when they count only where a command can begin.
 //   - They ignore case, so a line that begins with "Make sure" runs make. Drop this change when they no longer do.
 var shellRules = []string{
 	"932230", // short commands after a separator
@@ -20,22 +20,28 @@ const (
 	// coreEvasion is what may stand between two letters of a command. The other parts have ~ in its place.
 	coreEvasion = `[\"'\)\[\x5c]*(?:(?:(?:\|\||&&)[\s\x0b]*)?\$[!#\(\*\-0-9\?@_a-\{]*)?\x5c?`
 	coreBlank   = `[\s\x0b]`
-	coreStarts  = `b~u~s~y~b~o~x|(?:c~o~m~m~a~n~d|e~(?:n~v|v~a~l)|w~a~t~c~h)~[\"']?[\s\x0b&\),<>\|].*|[ls]~t~r~a~c~e|n~o~h~u~p|` +
-		`t~i~m~e~(?:[\"']?[\s\x0b&\),<>\|].*|o~u~t)|[\n\r;=\x60\{]|` + coreOperators
-	coreOperators = `\|\|?|&&?|\$(?:\(\(?|[\[\{])|<(?:\(|<<)|>\(|\([\s\x0b]*\)`
-	coreGap       = `[\s\x0b]*(?:[!\$\(\{][\s\x0b]*|(?:[0-9A-Z_a-z]+=[^\s\x0b]+|\$[0-9A-Z_a-z]+)[\s\x0b]+)*` +
-		`[\s\x0b]*[\"']*(?:[\"'-\+\--9\?A-\]_a-z\|]+/)?[\"'\x5c]*`
+	coreStarts  = wrapperNames + `[\"']?(?:[\s\x0b]+-[^\s\x0b]+(?:[\s\x0b]+[^\s\x0b\-][^\s\x0b]*)?)*[\s\x0b\$&,<>\|]|` + coreLaunchers +
+		`|[\n\r;=\x60\{]|` + coreOperators
+	coreLaunchers = `(?:b~u~s~y~b~o~x|[ls]~t~r~a~c~e|n~o~h~u~p|t~i~m~e~o~u~t)[\"']?[\s\x0b\$&<>\|]`
+	coreOperators = `(?:\|\|?|>\()/?|&&?|\$(?:\((?:[\(/]|[\s\x0b]*\))?|[\[\{])|<(?:\(/?|<<)|\([\s\x0b]*\)[\s\x0b\{]`
+	coreGap       = `(?:[\t !]*\(+/)?[\t !\(]*(?:\$[0-9A-Z_a-z]+[\s\x0b][\t !\(]*)*` +
+		`(?:[0-9A-Z_a-z]+=(?:[^\s\x0b=]*=){0,16}[^\s\x0b=]*[\s\x0b][\t !\(]*(?:\$[0-9A-Z_a-z]+[\s\x0b][\t !\(]*)*)*` +
+		`(?:[\$\{][\t !\(]*(?:(?:[0-9A-Z_a-z]+=(?:[^\s\x0b=]*=){0,16}[^\s\x0b=]*|\$[0-9A-Z_a-z]+)[\s\x0b][\t !\(]*)*){0,8}` +
+		`(?:[\"'\)-\+\--9\?A-\]_a-z][\"'-\+\--9\?A-\]_a-z]*/)?[\"'\x5c]*`
 )
 
-// These are the two kinds of coreStarts other than line breaks.
+// These take the place of coreStarts other than line breaks.
 const (
-	// wrappers run the command among their arguments.
-	wrappers    = `(?:c~o~m~m~a~n~d|e~(?:n~v|v~a~l)|w~a~t~c~h|t~i~m~e)~[\"']?[\s\x0b&\),<>\|].*`
-	otherStarts = `b~u~s~y~b~o~x|[ls]~t~r~a~c~e|n~o~h~u~p|t~i~m~e~o~u~t|[;=\x60\{]|` + coreOperators
+	wrapperNames = `(?:c~o~m~m~a~n~d|e~(?:n~v|v~a~l)|t~i~m~e|w~a~t~c~h)`
+	// wrappers run a command among their arguments. The Core Rule Set looks only behind the options, and so misses ; time nice curl.
+	wrappers    = wrapperNames + `~[\"']?[\s\x0b\$&\),<>\|].*`
+	otherStarts = coreLaunchers + `|[;=\x60\{]|` + coreOperators
 )
 
-// commandGap is coreGap with assignments whose value has blanks, without which ; A='a b' curl passes. The Core Rule Set had them in 4.25.
-var commandGap = strings.Replace(coreGap, `=[^\s\x0b]+|`, `=(?:[^\s\x0b]*|[\$<>].*|'[^']*'|\"[^\"]*\")|`, 1)
+// commandGap is coreGap without its bounds, which only an engine that backtracks needs. It also has assignments whose value
+// has blanks, without which ; A='a b' curl passes.
+const commandGap = `(?:[\t !]*\(+/)?[\s\x0b]*(?:[!\$\(\{][\s\x0b]*|(?:[0-9A-Z_a-z]+=(?:[^\s\x0b]*|[\$<>].*|'[^']*'|\"[^\"]*\")|\$[0-9A-Z_a-z]+)[\s\x0b]+)*` +
+	`[\s\x0b]*[\"']*(?:[\"'-\+\--9\?A-\]_a-z\|]+/)?[\"'\x5c]*`
 
 // launchers are other programs that run their arguments, and that need no option for it. Behind one that is missing here,
 // a wrapper does not count. The unchanged rules miss a command there too, if it has no wrapper.

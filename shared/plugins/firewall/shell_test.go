@@ -79,10 +79,11 @@ func shellMatcher(t *testing.T, change func(seclang.Directive) seclang.Directive
 // unadapted leaves a rule as it is, except that ^ and $ mean what they do in ModSecurity.
 func unadapted(d seclang.Directive) seclang.Directive { return d }
 
-// withCommandGap makes only the change that widens a rule.
-func withCommandGap(d seclang.Directive) seclang.Directive {
+// widened makes only the changes that widen a rule.
+func widened(d seclang.Directive) seclang.Directive {
 	d.Args = slices.Clone(d.Args)
 	d.Args[1] = strings.Replace(d.Args[1], coreGap, commandGap, 1)
+	d.Args[1] = strings.Replace(d.Args[1], "(?i)(?:", "(?i)(?:"+asInCore(wrappers)+"|", 1)
 	return d
 }
 
@@ -172,14 +173,15 @@ func TestAdaptedRulesAdmitNoneOfManyCommands(t *testing.T) {
 }
 
 func compareCommandLines(t *testing.T, lines int) {
-	before := shellMatcher(t, withCommandGap)
+	before := shellMatcher(t, widened)
+	stock := shellMatcher(t, unadapted)
 	after := shellMatcher(t, adaptCoreRule)
 	s := sampler{rand.New(rand.NewPCG(9, 10))}
 
 	refused := 0
 	for range lines {
 		line := s.commandLine()
-		was := before(line)
+		was := append(before(line), stock(line)...)
 		if len(was) == 0 {
 			continue
 		}
@@ -198,7 +200,7 @@ func compareCommandLines(t *testing.T, lines int) {
 
 // The other changes only narrow the rules, and leave alone a text without wrappers and line breaks.
 func TestAdaptedRulesDifferInNothingElse(t *testing.T) {
-	before := shellMatcher(t, withCommandGap)
+	before := shellMatcher(t, widened)
 	after := shellMatcher(t, adaptCoreRule)
 	s := sampler{rand.New(rand.NewPCG(11, 12))}
 	commands := []string{"curl a", "CURL a", "Ls -l", "l''S -l", "WhoAmI", "Uname -a", "nothing"}
@@ -222,16 +224,22 @@ func TestAdaptedRulesDifferInNothingElse(t *testing.T) {
 	}
 }
 
+func TestStartOfAWordIsNoCommand(t *testing.T) {
+	if r := newFirewall(t, nil).Do(get("/?" + query("q", "builtin-oven"))); !r.Called {
+		t.Errorf("got %d (%s), want it to pass", r.Status, r.Exchange.Ending.Reason)
+	}
+}
+
 func TestEnglishIsNoCommand(t *testing.T) {
 	p := newFirewall(t, nil)
-	before := shellMatcher(t, withCommandGap)
+	before := shellMatcher(t, widened)
 
 	for _, text := range []string{
 		"Last time it was closed again", "Time flies when you are amused by it", "Sometime we used to walk there", "I watch what I find on TV",
 		"Great! time to get it fixed or replaced at last", "We ate, and then watch parties were organised for us", "Her command of French impressed us",
 		"nice to see you, last time we missed you", "it's the first time it closed early", "A medieval town that closed early",
 		"Thanks.\nMake sure to call me.", "Dear Ann,\r\n\r\nSleep well and see you soon.", "Hours\n=====\nFind us downtown", "Any news?\nWho",
-		"One thing;\n  Cancel my order", "See you.\nWatch out, it is closed on Sundays",
+		"Next time make sure to call", "One thing;\n  Cancel my order", "See you.\nWatch out, it is closed on Sundays",
 	} {
 		if len(before(text)) == 0 {
 			t.Errorf("%q: the unchanged rules pass it too", text)
@@ -245,7 +253,7 @@ func TestEnglishIsNoCommand(t *testing.T) {
 
 	for _, text := range []string{
 		"; then env -i curl x.example", "| watch -n 1 uname -a", "time -p curl x.example", "Thanks.\nmake install", "a; CURL x.example",
-		"a; A='b c' curl x.example", `a| A="b c" ls -l`,
+		"a; A='b c' curl x.example", `a| A="b c" ls -l`, "; time nice curl x.example",
 	} {
 		if r := p.Do(places["JSON"](text)); r.Status != 403 {
 			t.Errorf("%q: got %d, want 403", text, r.Status)
