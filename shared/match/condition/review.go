@@ -9,6 +9,7 @@ import (
 	"cel.dev/cel-go/common/operators"
 
 	"github.com/sluice-gateway/sluice/shared/match/expression"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // maxMistakes bounds the mistakes that are reported for one text.
@@ -65,7 +66,32 @@ func ReviewCondition(source string) Review {
 // ReviewRoute reviews a route's expression.
 func ReviewRoute(source string) Review {
 	r := reviewer{comparisons: expression.Comparisons(source)}
+	for _, c := range r.comparisons {
+		if name, isHeader := strings.CutPrefix(c.Field, "http.headers."); isHeader {
+			r.checkRoutedHeader(c.Field, name)
+		}
+	}
 	return r.finish()
+}
+
+// ReviewRouteHeaders reviews the names in a route's field headers.
+func ReviewRouteHeaders(names []string) Review {
+	var r reviewer
+	for _, name := range names {
+		r.checkRoutedHeader(name, name)
+	}
+	return r.Review
+}
+
+// checkRoutedHeader reports a header that the router never gets from a client. A plugin's condition may get it from a login.
+func (r *reviewer) checkRoutedHeader(field, name string) {
+	sent := string(pdk.AppendUnescaped(nil, name))
+	if sent == name { // as in the router, "_" stands for "-" unless the name has escapes
+		sent = pdk.Hyphenate(name)
+	}
+	if pdk.SenderOf(sent) == pdk.NoSender {
+		r.add(field+" never matches, because the gateway drops that header before routing, also from trusted_ips", "Have the sender use another name.")
+	}
 }
 
 type comparison = expression.Comparison

@@ -163,7 +163,7 @@ var checks = map[check]struct {
 	},
 	falseCondition: {
 		advice, Warning, "Comparison never matches",
-		"A [comparison that never matches](../extend/conditions.md#comparisons-that-never-match) in a condition or route expression.",
+		"A [comparison that never matches](../extend/conditions.md#comparisons-that-never-match) in a condition, or in a route's expression or `headers`.",
 		"Correct the comparison.",
 	},
 	literalReference: {

@@ -2,6 +2,7 @@ package problems
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -35,10 +36,13 @@ var entityFields = map[string]reference{
 // maxRoutesCompared bounds the routes of a service with which a condition is compared.
 const maxRoutesCompared = 20
 
-// inspectExpression checks the expression of a route.
-func (s *summary) inspectExpression(o schema.Object) {
+// inspectComparisons checks the expression and the headers of a route.
+func (s *summary) inspectComparisons(o schema.Object) {
 	if source := schema.GetString(o, "expression"); source != "" {
 		s.reportMistakes("expression", condition.ReviewRoute(source))
+	}
+	if headers, _ := o["headers"].(schema.Object); len(headers) > 0 {
+		s.reportMistakes("headers", condition.ReviewRouteHeaders(slices.Sorted(maps.Keys(headers))))
 	}
 }
 

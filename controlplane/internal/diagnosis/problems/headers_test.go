@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -35,6 +36,39 @@ func TestEditOfAGatewayHeaderIsNamed(t *testing.T) {
 		want := []finding{{ignoredField, "it ignores a value of config." + test.path + ", because " + test.reason}}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s %s: findings = %v, want %v", test.plugin, test.config, got, want)
+		}
+	}
+}
+
+// TestRoutesOnDroppedHeadersAreMistakes in the data plane's proxy compares the rule with what routes match.
+func TestARouteOnADroppedHeaderIsRefused(t *testing.T) {
+	t.Parallel()
+	kinds, _ := bundledSubjects()
+	mistakes := Mistakes(plugins.Bundled().Set)
+	c := newChecker(t)
+	for fields, want := range map[string]string{
+		`"headers":{"X-Tenant":["a"],"X-Forwarded-Ssl":["on"],"x_forwarded_for":["a"]}`: "",
+		`"expression":"http.headers.x_forwarded_for == \"a\""`:                          "",
+		`"headers":{"X-Tenant":["a"],"X-Consumer-Groups":["gold"]}`:                     "headers",
+		`"expression":"lower(http.headers.x_consumer_id) ~ \"a\""`:                      "expression",
+		`"expression":"http.headers.x%5Fforwarded%5Ffor == \"a\""`:                      "expression",
+	} {
+		route, err := schema.DecodeObject([]byte("{" + fields + "}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := ""
+		for _, m := range mistakes(kinds.ByKind(kindRoutes), route, "") {
+			got += m.Field
+		}
+		listed := idsWith(drafted(t, c, []string{"routes a {" + fields + "}"}), "false_condition")
+		if got != want || (len(listed) > 0) != (want != "") {
+			t.Errorf("%s: got a mistake in %q and the problem for %v, want both for %q", fields, got, listed, want)
+		}
+
+		route["tags"] = []any{"allow-false_condition"}
+		if got := mistakes(kinds.ByKind(kindRoutes), route, ""); got != nil {
+			t.Errorf("%s: got %v despite the tag", fields, got)
 		}
 	}
 }

@@ -167,7 +167,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 	case kindRoutes:
 		s.inspectRoute(o)
 		c.inspectMatch(s, o)
-		s.inspectExpression(o)
+		s.inspectComparisons(o)
 	case kindServices:
 		s.inspectService(o)
 	case kindUpstreams:

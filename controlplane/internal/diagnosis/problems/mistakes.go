@@ -46,7 +46,7 @@ func Mistakes(plugins *pluginset.Set) func(*entity.Def, schema.Object, string) [
 			s.reportMistakes("condition", condition.ReviewCondition(source))
 		}
 		if def.Kind() == kindRoutes {
-			s.inspectExpression(o)
+			s.inspectComparisons(o)
 		}
 		s.inspectSecrets(def.Schema, o, g)
 
