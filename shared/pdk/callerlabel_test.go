@@ -38,9 +38,9 @@ func TestCallerLabel(t *testing.T) {
 		}
 
 		caller := x.Caller().Clone()
-		x.ForgetCaller()
+		x.SetCaller(&pdk.Caller{})
 		if got := x.CallerLabel(); got != "" {
-			t.Errorf("%s: after ForgetCaller, CallerLabel() = %q, want none", name, got)
+			t.Errorf("%s: after SetCaller, CallerLabel() = %q, want none", name, got)
 		}
 		x.AdoptCaller(&caller)
 		if got := x.CallerLabel(); got != c.want {

@@ -42,6 +42,25 @@ func (h *Header) InheritEdits(from *Header) {
 	}
 }
 
+// CopyWithEdits is like [Header.CopyFrom], but also takes over which names count as edited. It reuses the memory of h.
+//
+// For the host.
+func (h *Header) CopyWithEdits(from *Header) {
+	h.CopyFrom(from)
+	h.TrackEdits()
+	h.edits.names = append(h.edits.names[:0], from.EditedNames()...)
+}
+
+// EditedNames returns the names for which [Header.IsEdited] is true, in the order of their edits. A name may be repeated.
+//
+// For the host.
+func (h *Header) EditedNames() []string {
+	if h.edits == nil {
+		return nil
+	}
+	return h.edits.names
+}
+
 // IsEdited reports whether a header was set, added or removed since TrackEdits, in any spelling.
 //
 // For bundled plugins.

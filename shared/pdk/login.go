@@ -86,16 +86,28 @@ func (c Caller) Clone() Caller {
 	return c
 }
 
-// ForgetCaller makes the caller that of a request which no plugin has authenticated. It removes no headers.
+// IsCaller reports whether the exchange's caller is still, or again, that of a snapshot.
 //
 // For the host.
-func (x *Exchange) ForgetCaller() {
-	var none Caller
-	x.Consumer = none.Consumer
-	x.Credential = none.Credential
-	x.ConsumerGroups = none.consumerGroups
-	x.Groups = none.groups
-	x.caller = none.details
+func (x *Exchange) IsCaller(c *Caller) bool {
+	credential := x.Credential
+	other := c.Credential
+	credential.Entity = nil // it may be of a type that cannot be compared
+	other.Entity = nil
+
+	isSameUser := x.Consumer == c.Consumer && credential == other && x.caller.attributes == c.details.attributes
+	return isSameUser && slices.Equal(x.Groups, c.groups) && slices.Equal(x.ConsumerGroups, c.consumerGroups)
+}
+
+// SetCaller replaces the exchange's caller. The zero Caller is that of a request which no plugin has authenticated. It changes no headers.
+//
+// For the host.
+func (x *Exchange) SetCaller(c *Caller) {
+	x.Consumer = c.Consumer
+	x.Credential = c.Credential
+	x.ConsumerGroups = c.consumerGroups
+	x.Groups = c.groups
+	x.caller = c.details
 }
 
 // AdoptCaller copies the parts of c that are set to the exchange. It sets no headers.

@@ -22,7 +22,7 @@ func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 
 	p.traffic.BeginPending(&rc.traffic, x, rc.route)
 	rc.share.Admit(x, &p.gate, rc.route.Service)
-	if len(rc.search.Readings) > 0 {
+	if rc.search.MayHaveReadings() {
 		rc.guardBeforeAccess()
 	}
 	rc.runAccessPhase()
@@ -45,11 +45,14 @@ func (rc *requestContext) runAccessPhase() {
 
 func (rc *requestContext) runChain() {
 	steps := rc.route.Chain.Steps
-	if rc.lineage.HasParent() {
+	if rc.lineage.HasParent() || rc.verdicts.IsRewound() {
 		n := subrequest.AuthenticationSteps(steps)
 		rc.runAccessSteps(steps[:n])
-		rc.lineage.InheritCaller(rc.x)
+		rc.verdicts.Rejoin(rc.x)
 		steps = steps[n:]
+	}
+	if rc.lineage.HasParent() {
+		rc.lineage.InheritCaller(rc.x)
 	}
 	rc.runAccessSteps(steps)
 	if rc.route.Chain.Ordered {
@@ -68,6 +71,7 @@ func (rc *requestContext) runWasmAccess(f *plan.Instance) {
 func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 	for i := range steps {
 		inst := rc.lineage.ConfigOf(rc.x, rc.plan, &steps[i])
+		inst = rc.keepGuard(&steps[i], inst)
 		if steps[i].Visit != plan.OnlyVisit {
 			inst = rc.visit(&steps[i], inst)
 		}
@@ -99,15 +103,25 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		}
 
 		rc.accessed = len(rc.plugins)
-		switch {
-		case phase == nil:
+		if phase == nil {
 			continue
-		case inst.Phases.Login != nil:
+		}
+		// The route's own logins are recorded too, because a later plugin may change the path.
+		isRecorded := rc.verdicts.IsOpen() && (len(rc.search.Readings) > 0 || steps[i].Authenticates())
+		if isRecorded {
+			phase = rc.verdicts.Begin(rc.x, inst, phase)
+		}
+		if inst.Phases.Login != nil {
 			phase = rc.lineage.BeginLogin(rc.x, inst, phase)
-			rc.runAccess(inst, phase)
+		}
+
+		rc.runAccess(inst, phase)
+
+		if inst.Phases.Login != nil {
 			rc.lineage.EndLogin(rc.x, inst)
-		default:
-			rc.runAccess(inst, phase)
+		}
+		if isRecorded {
+			rc.verdicts.End(rc.x)
 		}
 		rc.recheckAfter(inst)
 	}

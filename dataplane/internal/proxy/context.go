@@ -34,6 +34,8 @@ type requestContext struct {
 	plugins []*plan.Instance
 	// reading is the one whose guards are running, or nil.
 	reading *routing.Reading
+	// verdicts are those of the guards that have run, if the request may have readings.
+	verdicts routing.Verdicts
 	// early holds the configs that dynamic ordering has run ahead of their priority.
 	early plan.EarlyChoices
 	// authFailures are the reasons why the request is anonymous.
@@ -223,6 +225,7 @@ func (p *Proxy) endRequest(rc *requestContext) {
 	rc.plugins = rc.plugins[:0]
 	rc.early.Reset()
 	rc.search.Reset()
+	rc.verdicts.Reset()
 	rc.lookup.Reset()
 	rc.requestState = requestState{}
 }

@@ -104,10 +104,14 @@ func (rc *requestContext) explainPlugins(chain *plan.Chain, routed *explain.Rout
 			x.ConsumerGroups = groups
 		}
 		inst := chain.Steps[i].For(rc.plan, x.Consumer, x.ConsumerGroups)
+		inst = rc.keepGuard(&chain.Steps[i], inst)
 		if chain.Steps[i].Visit != plan.OnlyVisit {
 			inst = rc.visit(&chain.Steps[i], inst)
 		}
 		if inst == nil || (inst.WebSocketOnly && !webSocket) {
+			continue
+		}
+		if inst.Condition == nil && len(rc.search.Readings) > 0 && !rc.verdicts.Predict(x, inst) {
 			continue
 		}
 

@@ -14,13 +14,13 @@ import (
 //go:noinline
 func (rc *requestContext) guardBeforeAccess() {
 	x := rc.x
-	if x.Exited() || x.Request.IsCORSPreflight() {
+	rc.verdicts.Open(x)
+	if len(rc.search.Readings) == 0 || x.Exited() || x.Request.IsCORSPreflight() {
 		return
 	}
 	rc.runReadingGuards()
 	if !x.Exited() && rc.route.Chain.HasLogin() {
-		x.ForgetCaller()
-		x.MarkCallerUnknown()
+		rc.verdicts.Rewind(x)
 	}
 }
 
@@ -40,16 +40,14 @@ func (rc *requestContext) runLateGuards() {
 }
 
 // runReadingGuards runs the guards of the routes that take another reading of the request; see routing.Reading.
-//
-// Each route with a login starts without a caller, because one with an anonymous consumer admits whoever has already
-// logged in. The last login names the caller.
+// The last login names the caller.
 func (rc *requestContext) runReadingGuards() {
 	x := rc.x
 	s := &rc.search
 	for ; s.Decided < len(s.Readings) && !x.Exited(); s.Decided++ {
 		reading := &s.Readings[s.Decided]
 		if reading.Route.Chain.HasLogin() {
-			x.ForgetCaller()
+			rc.verdicts.Rewind(x)
 		}
 		rc.runGuardsOf(reading)
 		x.MarkCallerUnknown() // a cache does not know what the guards have decided by
@@ -78,6 +76,14 @@ func (rc *requestContext) runGuardsOf(reading *routing.Reading) {
 	}
 	rc.plugins = earlier
 	rc.accessed = len(earlier)
+}
+
+// keepGuard returns the config that a step has selected. In a reading, one that is no guard must not respond, nor lift the step's base config.
+func (rc *requestContext) keepGuard(step *plan.Step, config *plan.Instance) *plan.Instance {
+	if rc.reading == nil || config == nil || config.IsGuard || step.Authenticates() {
+		return config
+	}
+	return step.GuardBase()
 }
 
 // asReading calls f while plugins and their conditions see the request as the reading's route would get it.

@@ -97,6 +97,7 @@ func TestGuardsHoldInEverySpelling(t *testing.T) {
 	const preflight = " | Origin: http://a.test | Access-Control-Request-Method: POST"
 	const admins = `"name":"acl","config":{"allow":["admins"]}`
 	const orGuest = `"name":"key-auth","config":{"key_names":["token"],"anonymous":"guest"}`
+	const served = `"name":"request-termination","config":{"status_code":203}`
 	const segments = `"tie_break":"a","priority":9,"expression":"http.path == \"/%[1]s\" || http.path ^= \"/%[1]s/\""`
 
 	for name, c := range map[string]struct {
@@ -104,6 +105,41 @@ func TestGuardsHoldInEverySpelling(t *testing.T) {
 
 		want byStatus
 	}{
+		"other pages beside a guard": {twoRoutes{guarded: `"paths":["/admin","/api"]`, more: []string{
+			`routes 5 "paths":["/admin/health"],"service":1`,
+		}}, byStatus{
+			200: {"/Admin-guide", "/API-client.git/info/refs", "/Admin%20notes.txt", "HEAD /Admin-guide/", "/Admin/health-check"},
+			401: {"/Admin.php", "/Admin%20/users", "/Admin%20", "/Admin;x", "//admin-tools", "/x/..%2Fadmin-tools", "/;x/admin%20notes"},
+		}},
+		"other pages below a stripped path": {twoRoutes{
+			open: `"paths":["/public"],"strip_path":true`, guarded: `"paths":["/admin"],"methods":["GET"]`,
+			more: []string{`routes 5 "paths":["/admin/health"],"methods":["GET"],"service":1`},
+		}, byStatus{
+			200: {"/public/admin-guide", "/public/administration", "HEAD /public/admin-guide", "/public/Admin%20notes.txt", "/public/admin/healthz"},
+			401: {"/public/admin.php", "/public/admin%20/users", "HEAD /public/admin/", "/public/admin%2Fusers"},
+		}},
+		"a shorter guard takes what a longer one cuts": {twoRoutes{open: `"paths":["/Admin/x","/public"],"strip_path":true`, more: []string{
+			`routes 5 "paths":["/admin/users"],"service":2,"strip_path":false`, `plugins 5 "name":"basic-auth","route":5`,
+		}}, byStatus{401: {"/public/admin/users-old"}, 200: {"/public/admin/users-old | Apikey: a"}}},
+		"a guarded path that ends with punctuation": {twoRoutes{guarded: `"paths":["/admin/","/_","/internal-"]`, more: []string{
+			`routes 5 "paths":["/public"],"service":1`,
+		}}, byStatus{401: {"/Admin/users", "/Internal-tools", "/public/_search"}}},
+		"a limit on another page": {twoRoutes{guarded: `"paths":["/login"]`, guards: []string{`"name":"rate-limiting","config":{"year":1}`}}, byStatus{
+			200: {"/Login-help", "/Login-help", "/login"},
+			429: {"/Login"},
+		}},
+		"a termination that serves a page": {twoRoutes{guarded: `"paths":["/health"]`, guards: []string{served}}, byStatus{
+			200: {"/Health/diet", "/x/..%2Fhealth"},
+			203: {"/health"},
+		}},
+		"one without a service": {twoRoutes{guarded: `"paths":["/health"],"service":null`, guards: []string{served, keyAuth}}, byStatus{200: {"/Health/diet"}}},
+		"one behind a login": {twoRoutes{guarded: `"paths":["/health"]`, guards: []string{
+			keyAuth, served, `"name":"request-termination","consumer":{"id":"` + numberedID(11) + `"},"config":{"status_code":400}`,
+		}}, byStatus{200: {"/Health/diet | Apikey: a"}, 400: {"/Health/diet | Apikey: b"}, 401: {"/Health/diet"}}},
+		"one for a consumer": {twoRoutes{guards: []string{
+			keyAuth, `"name":"request-termination"`, served + `,"consumer":{"id":"` + numberedID(10) + `"}`,
+		}}, byStatus{203: {"/admin | Apikey: a"}, 503: {"/Admin | Apikey: b", "/Admin | Apikey: a"}}},
+
 		"separators": {twoRoutes{guarded: `"paths":["/api/admin","/users:all"]`}, byStatus{
 			401: {
 				"/api%2Fadmin", "/api%2fadmin", "/api;x=1/admin", `/api\admin`, "/api%5Cadmin", "/x/..;/api/admin", "/x/..%2Fapi/admin", "/api/;/admin",
@@ -156,7 +192,10 @@ func TestGuardsHoldInEverySpelling(t *testing.T) {
 			401: {"/public/admin"},
 		}},
 		"climbing": {twoRoutes{open: `"paths":["/public"],"strip_path":true`, openPath: "/pub", guarded: `"paths":["/x"],"service":3`}, byStatus{
-			400: {"/public/..%2Fadmin", "/public/..;/admin", `/public/a\..\..\admin`, "/public/%2e%2e%2fadmin", "/public..;/admin"},
+			400: {
+				"/public/..%2Fadmin", "/public/..;/admin", `/public/a\..\..\admin`, "/public/%2e%2e%2fadmin", "/public..;/admin",
+				"/public/a%2F..%2F..", `/public/..\a`,
+			},
 			200: {"/public/a%2F..%2Fb", "/public/a..b", "/public/..a"},
 		}},
 		"a path as it was sent": {twoRoutes{open: `"paths":["/"],"filters":{"ingress_nginx":{"forwarded_for":"replace"}}`}, byStatus{401: {"/admin/../public"}, 200: {"/a/../b"}}},
@@ -259,6 +298,21 @@ func TestGuardsHoldInEverySpelling(t *testing.T) {
 			g.serveTwoRoutes(t, c.twoRoutes)
 			g.wantStatuses(c.want)
 		})
+	}
+}
+
+func TestWhereANameEnds(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serveTwoRoutes(t, twoRoutes{more: []string{`routes 5 "paths":["/public"],"service":1`}})
+	for c := 1; c < 256; c++ { // the server refuses %00
+		status := 200
+		if c < ' ' || strings.ContainsRune(`/\;.`, rune(c)) {
+			status = 401
+		}
+		for _, start := range []string{"/Admin", "/Admin%20%20", "/public/admin", "/public/ADMIN%20"} {
+			g.wantStatuses(byStatus{status: {fmt.Sprintf("%s%%%02Xx", start, c)}})
+		}
+		g.wantStatuses(byStatus{401: {fmt.Sprintf("/;/admin%%%02Xx", c)}})
 	}
 }
 

@@ -4,8 +4,8 @@ package urlpath
 
 import (
 	"bytes"
-	"encoding/hex"
 	"strings"
+	"unicode"
 )
 
 // Normalize returns the form of a path that routes match: dot segments resolved, double slashes
@@ -77,13 +77,12 @@ var urlBytes = func() (t [256]bool) {
 }()
 
 func escape(s string) string {
-	const digits = "0123456789ABCDEF"
 	b := make([]byte, 0, len(s)+16)
 	for i := range len(s) {
 		if c := s[i]; urlBytes[c] {
 			b = append(b, c)
 		} else {
-			b = append(b, '%', digits[c>>4], digits[c&15])
+			b = append(b, '%', hexDigits[c>>4], hexDigits[c&15])
 		}
 	}
 	return string(b)
@@ -101,31 +100,51 @@ func normalizeEscapes(s, kept string) string {
 	if !strings.Contains(s, "%") {
 		return s
 	}
+	return string(appendUnescaped(make([]byte, 0, len(s)), s, kept))
+}
 
-	var b strings.Builder
+func appendUnescaped(b []byte, s, kept string) []byte {
+	var isKept [256]bool
+	for _, c := range []byte(kept) {
+		isKept[c] = true
+	}
+
 	for i := 0; i < len(s); i++ {
-		c, ok := decodeEscape(s[i:])
-		if !ok {
-			b.WriteByte(s[i])
+		if s[i] != '%' {
+			b = append(b, s[i])
 			continue
 		}
-		if strings.IndexByte(kept, c) >= 0 {
-			b.WriteString(strings.ToUpper(s[i : i+3]))
-		} else {
-			b.WriteByte(c)
+
+		c, ok := decodeEscape(s[i:])
+		switch {
+		case !ok:
+			b = append(b, '%')
+			continue
+		case isKept[c]:
+			b = append(b, '%', hexDigits[c>>4], hexDigits[c&15])
+		default:
+			b = append(b, c)
 		}
 		i += 2
 	}
-
-	return b.String()
+	return b
 }
+
+const hexDigits = "0123456789ABCDEF"
+
+// hexValues maps a digit to its value, and any other byte to 255.
+var hexValues = func() (t [256]byte) {
+	for c := range t {
+		t[c] = byte(strings.IndexRune(hexDigits, unicode.ToUpper(rune(c))))
+	}
+	return t
+}()
 
 // decodeEscape decodes the percent-escape at the start of s.
 func decodeEscape(s string) (byte, bool) {
 	if len(s) < 3 || s[0] != '%' {
 		return 0, false
 	}
-	var c [1]byte
-	_, err := hex.Decode(c[:], []byte{s[1], s[2]})
-	return c[0], err == nil
+	hi, lo := hexValues[s[1]], hexValues[s[2]]
+	return hi<<4 | lo, hi|lo < 16
 }

@@ -3,6 +3,7 @@
 package requesttermination
 
 import (
+	"encoding/json"
 	"errors"
 	"net/http"
 	"os"
@@ -24,6 +25,7 @@ var Plugin = &pdk.Plugin{
 		SecretAccess: trait.Blind,
 		ReadsIf:      trait.ConfigSets("echo"),
 		EndsRequests: true,
+		NoGuardIf:    servesPage,
 		Trigger:      "config.trigger",
 	},
 }
@@ -70,6 +72,13 @@ type config struct {
 	Body        string `json:"body"`
 	Echo        bool   `json:"echo"`
 	Trigger     string `json:"trigger"`
+}
+
+// servesPage reports whether a config's status is no error.
+func servesPage(raw json.RawMessage) bool {
+	var c config
+	err := json.Unmarshal(raw, &c)
+	return err == nil && 0 < c.StatusCode && c.StatusCode < http.StatusBadRequest
 }
 
 type plugin struct {

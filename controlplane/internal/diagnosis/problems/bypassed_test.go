@@ -121,6 +121,7 @@ func TestWhichGuardsAreBypassed(t *testing.T) {
 		{key, "app", key + `,"condition":"http.method == \"POST\""`, true},
 		{admins, "app", `"name":"acl","config":{"allow":["users"]}`, true},
 		{`"name":"request-termination"`, "app", "", true},
+		{`"name":"request-termination","config":{"status_code":400}`, "app", "", true},
 		{`"name":"rate-limiting"`, "app", "", true},
 		{`"name":"standard-webhooks"`, "app", "", true},
 
@@ -130,6 +131,7 @@ func TestWhichGuardsAreBypassed(t *testing.T) {
 		{`"name":"rate-limiting"`, "app", `"name":"rate-limiting-advanced"`, false},
 		{`"name":"request-validator"`, "app", `"name":"oas-validation"`, false},
 		{`"name":"redirect"`, "app", "", false},
+		{`"name":"request-termination","config":{"status_code":399}`, "app", "", false},
 		{key, "other", "", false},
 		{key, "sub", "", false},
 		{key, "off", "", false},

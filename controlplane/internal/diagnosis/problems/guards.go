@@ -7,6 +7,8 @@ import (
 	"iter"
 	"strings"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
@@ -39,8 +41,8 @@ type guard struct {
 	mayHide bool
 }
 
-// inspectGuard runs after inspectPlugin.
-func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
+// inspectGuard runs after inspectPlugin. body is the encoded form of o.
+func (s *summary) inspectGuard(o schema.Object, body []byte, plugins *pluginset.Set) {
 	name := s.position.name
 	if o["log_only"] == true || plugins.Role(name) == pdk.RoleOptional {
 		return
@@ -63,7 +65,7 @@ func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
 	}
 	g.yields = g.anonymous != "" || traits.OptionalLogin
 	g.namesGroups = traits.NamesGroups != nil && traits.NamesGroups(o)
-	g.refuses = pluginset.IsGuard(plugins.Declared(name))
+	g.refuses = pluginset.IsGuardWith(plugins.Declared(name), []byte(gjson.GetBytes(body, "config").Raw))
 	g.authorizes = g.refuses && plugins.Role(name) == pdk.RoleAuthorization
 	if trigger := text(o, traits.Trigger); condition != "" || trigger != "" {
 		g.filter = maphash.String(seed, condition+"\n"+trigger)

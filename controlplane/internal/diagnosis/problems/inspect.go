@@ -176,7 +176,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		s.groups = []group{groupOf(routesOf, s.service), groupOf(backendsOf, s.route)}
 	case kindPlugins:
 		s.inspectPlugin(o, c.o.Plugins.ByName(text(o, "name")))
-		s.inspectGuard(o, c.o.Plugins)
+		s.inspectGuard(o, body, c.o.Plugins)
 		s.inspectDenials(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectCountries(o, c.o.Plugins.Declared(text(o, "name")))
 		s.inspectNodeFile(o, c.o.Plugins.Declared(text(o, "name")))

@@ -89,7 +89,7 @@ func newBlocker(e *entity.Plugin) *Instance {
 // newRefusal returns an instance that responds with 503 and closes streams.
 func newRefusal(name string, e *entity.Plugin, message, reason string) *Instance {
 	refuse := func(x *pdk.Exchange) error { return x.WithReason(reason).Fail(http.StatusServiceUnavailable, message) }
-	return &Instance{Plugin: &pdk.Plugin{Name: name, Priority: math.MaxInt32}, Entity: e, Phases: pdk.Phases{Access: refuse, Preread: refuse}}
+	return &Instance{Plugin: &pdk.Plugin{Name: name, Priority: math.MaxInt32}, Entity: e, Phases: pdk.Phases{Access: refuse, Preread: refuse}, IsGuard: true}
 }
 
 // markPluginMissing records that a plugin config has no version in force.

@@ -24,6 +24,8 @@ type Instance struct {
 	Condition *condition.Condition
 	// WebSocketOnly limits the config to ws and wss routes.
 	WebSocketOnly bool
+	// IsGuard is set if the config's job is to refuse requests.
+	IsGuard bool
 	// JudgesAddress is set if the config or its condition decides by the client's address or country.
 	JudgesAddress bool
 	// ScriptedAfterAccess is set if the config has phases after access, and runs Lua code or uses a plugin server.

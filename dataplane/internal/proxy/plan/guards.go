@@ -11,9 +11,21 @@ import (
 // A backend can read a request for one route as a request for another, such as /Admin for /admin. The other route's
 // guards then decide too. Package routing finds such readings, and this file says which guards they need.
 
-// isGuard reports whether the step's job is to refuse requests. A plugin that is held back may have been a guard.
+// isGuard reports whether the step may run a config whose job is to refuse requests. A plugin that is held back may have been a guard.
 func (s *Step) isGuard() bool {
-	return s.name == blockerPlugin || (s.plugin != nil && !s.logOnly && pluginset.IsGuard(s.plugin))
+	if s.name == blockerPlugin {
+		return true
+	}
+	hasGuardOverrides := s.dependsOnConsumer() && pluginset.IsGuard(s.plugin)
+	return !s.logOnly && (s.GuardBase() != nil || hasGuardOverrides)
+}
+
+// GuardBase returns Base if that is a guard, or nil.
+func (s *Step) GuardBase() *Instance {
+	if s.Base == nil || !s.Base.IsGuard {
+		return nil
+	}
+	return s.Base
 }
 
 func (s *Step) controlsAccess() bool {
@@ -21,24 +33,27 @@ func (s *Step) controlsAccess() bool {
 }
 
 func (s *Step) endsRequests() bool {
-	return s.isGuard() && s.plugin != nil && s.plugin.Traits.EndsRequests
+	return s.plugin != nil && !s.logOnly && s.plugin.Traits.EndsRequests
 }
 
-// isGlobal reports whether the step's configs name no route and no service.
+// refusesAll reports whether the step is a guard that refuses every request that it runs on.
+func (s *Step) refusesAll() bool { return s.isGuard() && s.endsRequests() }
+
+// isGlobal reports whether the step's guards name no route and no service.
 func (s *Step) isGlobal() bool {
 	isPlaced := func(o override) bool { return o.level != everywhere }
-	hasPlacedBase := s.Base != nil && scopeOf(s.Base.Entity) != scope{}
+	hasPlacedBase := s.GuardBase() != nil && scopeOf(s.Base.Entity) != scope{}
 	return s.name != blockerPlugin && !hasPlacedBase && !slices.ContainsFunc(s.overrides, isPlaced)
 }
 
 func (s *Step) baseID() string {
-	if s.Base == nil {
+	if s.GuardBase() == nil {
 		return ""
 	}
 	return s.Base.Entity.ID
 }
 
-// hasStep reports whether the chain has a step with the same configs.
+// hasStep reports whether the chain has a step with the same guards.
 func (c *Chain) hasStep(s *Step) bool {
 	for i := range c.Steps {
 		if own := &c.Steps[i]; own.name == s.name && own.baseID() == s.baseID() && slices.Equal(own.overrides, s.overrides) {
@@ -71,9 +86,9 @@ func (r *Route) ControlsAccessBeyond(other *Route) bool {
 	return r.Chain.hasBeyond(other.Chain, (*Step).controlsAccess)
 }
 
-// Blocks reports whether the route has no service, and only ends requests. It keeps them from every backend.
+// Blocks reports whether the route has no service, and only refuses requests. It keeps them from every backend.
 func (r *Route) Blocks() bool {
-	return r.Service == nil && r.Chain.hasBeyond(&Chain{}, (*Step).endsRequests)
+	return r.Service == nil && r.Chain.hasBeyond(&Chain{}, (*Step).refusesAll)
 }
 
 // OnlyGuards returns a copy of the route with the steps that must also decide on a request for other: the guards that
@@ -84,7 +99,7 @@ func (r *Route) OnlyGuards(other *Route, otherHasRun bool) *Route {
 	missedCaller := otherHasRun && !other.Chain.HasLogin()
 	chain := &Chain{Ordered: r.Chain.Ordered}
 	for _, s := range r.Chain.Steps {
-		concernsCaller := s.Authenticates() || s.controlsAccess() || s.endsRequests()
+		concernsCaller := s.Authenticates() || s.controlsAccess() || s.refusesAll()
 		switch {
 		case concernsCaller, s.isGuard() && !other.Chain.hasStep(&s):
 		case missedCaller && s.isGuard() && len(s.overrides) > 0:

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/condition"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -140,7 +141,7 @@ func (b *Builder) newInstance(e *entity.Plugin, space string) (*Instance, *failu
 		}
 	}
 
-	i := &Instance{Plugin: plugin, Entity: e, Workspace: space, WebSocketOnly: webSocketOnly(e)}
+	i := &Instance{Plugin: plugin, Entity: e, Workspace: space, WebSocketOnly: webSocketOnly(e), IsGuard: pluginset.IsGuardWith(plugin, e.Config)}
 	if !b.draft {
 		if why := b.buildPhases(i); why != nil {
 			return nil, why

@@ -217,7 +217,10 @@ func (c *compiler) compileExpression() {
 		return
 	}
 
-	s := &entryMatcher{program: program}
+	s := &entryMatcher{program: program, passes: simplePasses}
+	if strings.Contains(c.route.Expression, "~") {
+		s.passes = enginePasses
+	}
 	for _, a := range program.Anchors() {
 		e := &entry{priority: routerank.ExpressionPriority(c.route), tieBreak: sortKeyOf(c.route.ID), key: a.Path, host: a.Host, matcher: s}
 		switch a.Kind {
@@ -304,7 +307,7 @@ func (c *compiler) compileRegex(e *entry, i int, pattern string) {
 		return
 	}
 	e.key = schema.LiteralPrefix(anchored)
-	e.matcher = &entryMatcher{regex: p}
+	e.matcher = &entryMatcher{regex: p, passes: simplePasses}
 }
 
 // pathGroupNamespace is the UUID namespace from which Kong derives the IDs of a route's path groups. A

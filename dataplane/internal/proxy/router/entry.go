@@ -71,11 +71,19 @@ type entry struct {
 type entryMatcher struct {
 	regex   *pathRegex
 	program *expression.Program
+	// passes is the matcher's value for Request.Passes.
+	passes int
 
 	// required caches the result of clauses.
 	required     []expression.Clause
 	requiredOnce sync.Once
 }
+
+// The values of Request.Passes: for an expression without a regex or a simpleRegex, and for a general regex engine.
+const (
+	simplePasses = 1
+	enginePasses = 5
+)
 
 // sortKey is a 128-bit value that orders routes of equal priority.
 type sortKey struct{ high, low uint64 }
@@ -177,6 +185,7 @@ func (e *entry) endsAtSegment(rest string) bool {
 }
 
 func (s *entryMatcher) match(q *Request) (bool, error) {
+	q.Passes = max(q.Passes, s.passes)
 	switch {
 	case s.program != nil:
 		return s.program.Eval(&q.Request, &q.budget)

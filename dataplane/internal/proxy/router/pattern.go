@@ -47,6 +47,7 @@ func (p *pathRegex) match(q *Request) (bool, error) {
 			return ok, nil
 		}
 	}
+	q.Passes = enginePasses
 	return p.regex().Test(q.Path, &q.budget)
 }
 

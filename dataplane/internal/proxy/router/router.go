@@ -41,6 +41,8 @@ type Request struct {
 	HostPort int
 	// Steps counts the steps of backtracking in all searches, for a caller that makes many.
 	Steps int
+	// Passes is for such a caller too. It estimates the cost of the costliest pattern or expression that they tried, in passes over the path.
+	Passes int
 
 	// budget limits the regex backtracking of one search.
 	// undecided is the last entry in the search whose regex reached the step limit.

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
@@ -57,19 +58,18 @@ func (r *reader) findForwarding() forwarding {
 	return f
 }
 
-// appendForwarded appends the readings of what follows the added path at the backend, and reports whether those are all.
-// paths are the readings of the client's path.
-func (r *reader) appendForwarded(list, paths []string) ([]string, bool) {
+// appendForwarded appends the readings of what follows the added path at the backend. paths are the readings of the client's path.
+func (r *reader) appendForwarded(list, paths []string) []string {
 	if r.isRewritten {
-		readings, _, complete := urlpath.Readings(r.rest)
-		return append(list, readings...), complete
+		readings, _ := r.readingsOf(r.rest)
+		return append(list, readings...)
 	}
 	if r.removed != r.added {
 		for _, path := range paths {
 			list = append(list, r.belowRemoved(path))
 		}
 	}
-	return list, true
+	return list
 }
 
 // belowRemoved returns a path without the removed prefix, as a service without a path gets it.
@@ -80,32 +80,48 @@ func (r *reader) belowRemoved(path string) string {
 // climbs reports whether a backend could read the upstream path as one outside of the service's path, or of the added one.
 func (r *reader) climbs() bool {
 	forwarded := urlpath.NormalizeEscapes(r.x.Upstream.Path)
-	for _, root := range [...]string{r.added, strings.TrimSuffix(r.route.Service.Base, "/")} {
+	if !mayHaveParentSegment(forwarded) {
+		return false
+	}
+
+	for _, root := range slices.Compact([]string{r.added, strings.TrimSuffix(r.route.Service.Base, "/")}) {
 		below, isBelow := strings.CutPrefix(forwarded, urlpath.NormalizeEscapes(root))
 		if root == "" || !isBelow {
 			continue
 		}
-		if _, climbs, complete := urlpath.Readings("/" + strings.TrimPrefix(below, "/")); climbs || !complete {
+		if _, climbs := r.readingsOf("/" + strings.TrimPrefix(below, "/")); climbs {
 			return true
 		}
 	}
 	return false
 }
 
+// mayHaveParentSegment reports whether a segment could end after a "..". That of "/compare/v1..v2" cannot.
+func mayHaveParentSegment(path string) bool {
+	for i := 2; i < len(path); i++ {
+		if path[i-2] == '.' && path[i-1] == '.' && strings.IndexByte(`/\;%`, path[i]) >= 0 {
+			return true
+		}
+	}
+	return strings.HasSuffix(path, "..")
+}
+
 // tryForwarded routes a reading as the backend gets it. For example, an open "/public" with strip_path forwards
 // "/public/admin" as "/admin", exactly as a guarded "/admin" without strip_path does.
 func (r *reader) tryForwarded(method, rest string) {
-	forwarded := concat(&r.x.Text, r.added, rest)
+	if r.x.Exited() {
+		return
+	}
 
 	// The guarded route's service may have all of the added path, none of it, or as much as the request's own.
 	if r.removed != "" || r.isRewritten {
-		r.tryBelow(method, "", rest, forwarded)
+		r.tryBelow(method, "", rest)
 	}
 	if r.added != "" {
-		r.tryBelow(method, r.added, rest, forwarded)
+		r.tryBelow(method, r.added, rest)
 	}
 	if root, ok := strings.CutPrefix(r.added, strings.TrimSuffix(r.route.Service.Base, "/")); ok && root != "" && root != r.added {
-		r.tryBelow(method, root, rest, forwarded)
+		r.tryBelow(method, root, rest)
 	}
 }
 
@@ -114,13 +130,17 @@ func (r *reader) tryForwarded(method, rest string) {
 // Such a request has an ordinary spelling, and may be meant. So only a login or an access list counts, and only if the
 // request's route has none of its own. A guarded route that covers the root does not count: the request's route is
 // then another entrance to it, or to a part of it.
-func (r *reader) tryBelow(method, root, rest, forwarded string) {
-	r.eachMatch(method, concat(&r.x.Text, root, rest), false, func(found *plan.Route, m *router.Match, reading string) {
+func (r *reader) tryBelow(method, root, rest string) {
+	r.eachMatch(method, concat(&r.x.Text, root, rest), stripped, func(found *plan.Route, m *router.Match, reading string) {
 		for share := range found.Shares {
 			isSameServer := share.Service != nil && share.Service.Backend.Address == r.route.Service.Backend.Address
 			if !isSameServer || !share.ControlsAccessBeyond(r.route) || r.route.ControlsAccessBeyond(share) {
 				continue
 			}
+			if !r.spend(len(reading)) {
+				return
+			}
+			forwarded := concat(&r.x.Text, r.added, rest)
 			if !strings.EqualFold(strings.TrimSuffix(r.upstreamPath(share, m, reading), "/"), strings.TrimSuffix(forwarded, "/")) {
 				continue
 			}
@@ -134,10 +154,5 @@ func (r *reader) tryBelow(method, root, rest, forwarded string) {
 
 // covers reports whether the route of m also matches a path, as it is or in lower case.
 func (r *reader) covers(m *router.Match, path string) bool {
-	for _, r.Query.Path = range [...]string{path, lowerPath(&r.x.Text, path)} {
-		if path != "" && m.Covers(&r.Query) {
-			return true
-		}
-	}
-	return false
+	return path != "" && (r.takes(m, path) || r.takes(m, r.lower(path)))
 }

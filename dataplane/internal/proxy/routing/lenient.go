@@ -16,13 +16,32 @@ import (
 // visitor gets a route that takes a reading, with its match and the reading's path.
 type visitor func(found *plan.Route, m *router.Match, path string)
 
+// origin says where the path of a reading comes from.
+type origin uint8
+
+const (
+	// asSent is the request itself, which has been routed.
+	asSent origin = iota
+	otherReading
+	// stripped is a path as the request's route forwards it.
+	stripped
+)
+
 // eachMatch visits the other routes of the workspace that take a reading. It also tries the forms that a lenient
 // backend such as Express takes for the same request: HEAD as GET, without a final slash, and in any case.
-func (r *reader) eachMatch(method, path string, isAsSent bool, visit visitor) {
+func (r *reader) eachMatch(method, path string, from origin, visit visitor) {
+	match := func(method, path string, m *router.Match) *plan.Route {
+		found := r.match(method, path, m, r.plan.Match)
+		if from == stripped && r.hasGuards(found) {
+			return r.keepNamesWhole(found, method, path, m, r.plan.Match)
+		}
+		return found
+	}
+
 	exact := &r.Match
-	if !isAsSent {
+	if from != asSent {
 		exact = &r.scratch.exact
-		if found := r.match(method, path, exact, r.plan.Match); r.isOther(found) {
+		if found := match(method, path, exact); r.isOther(found) {
 			visit(found, exact, path)
 		}
 	}
@@ -44,13 +63,13 @@ func (r *reader) eachMatch(method, path string, isAsSent bool, visit visitor) {
 	}
 
 	for _, p := range paths {
-		lower := lowerPath(&r.x.Text, p)
+		lower := r.lower(p)
 		for _, m := range methods {
 			if m != method || p != path {
-				offer(r.match(m, p, lenient, r.plan.Match), p)
+				offer(match(m, p, lenient), p)
 			}
 			if lower != p {
-				found := r.matchWords(m, lower, r.plan.Match)
+				found := r.matchLower(m, lower, r.plan.Match)
 				if r.isOther(found) && m == method && p == path && yieldsCapitals(exact.Route(), found) {
 					visit(found, lenient, lower)
 				} else {
@@ -58,7 +77,7 @@ func (r *reader) eachMatch(method, path string, isAsSent bool, visit visitor) {
 				}
 			}
 			if r.plan.HasMixedCaseGuards() {
-				offer(r.matchWords(m, lower, r.plan.MatchMixedCase), lower)
+				offer(r.matchLower(m, lower, r.plan.MatchMixedCase), lower)
 			}
 		}
 	}
@@ -74,39 +93,75 @@ func (r *reader) isOther(found *plan.Route) bool {
 	return found != nil && found.Entity != r.route.Entity && found.Workspace == r.route.Workspace
 }
 
-// matchWords is like match for a path in lower case, but takes only a match that ends a word. For example, "/admin"
-// takes "/Admin/users", and leaves "/Admin1" alone.
-func (r *reader) matchWords(method, lower string, in matcher) *plan.Route {
-	m := &r.scratch.lenient
-	end := len(lower)
-	for {
-		found := r.match(method, lower, m, in)
-		cut := len(m.Prefix)
-		cutsWord := 0 < cut && cut < len(lower) && isWordByte(lower[cut-1]) && isWordByte(lower[cut])
-		if found == nil || !cutsWord || !strings.HasPrefix(lower, m.Prefix) {
-			return found
+// hasGuards reports whether a route, which may be nil, has a guard that the request's route lacks.
+func (r *reader) hasGuards(found *plan.Route) bool {
+	if found == nil {
+		return false
+	}
+	for share := range found.Shares {
+		if share.GuardsBeyond(r.route) {
+			return true
 		}
-		if cut >= end { // a pattern takes the word in any case
-			return found
+	}
+	return false
+}
+
+// matchLower is like match for another case of a path.
+func (r *reader) matchLower(method, lower string, in matcher) *plan.Route {
+	m := &r.scratch.lenient
+	return r.keepNamesWhole(r.match(method, lower, m, in), method, lower, m, in)
+}
+
+// keepNamesWhole returns found, the route of m, unless its match cuts a name. A shorter route may then take the names before.
+// For example, "/admin" takes "/Admin/users" and "/Admin.php", and leaves "/Admin-guide" alone.
+func (r *reader) keepNamesWhole(found *plan.Route, method, path string, m *router.Match, in matcher) *plan.Route {
+	end := len(path)
+	for found != nil && strings.HasPrefix(path, m.Prefix) {
+		cut := len(m.Prefix)
+		if cut >= end || endsName(m.Prefix, path[cut:]) { // past end, a pattern takes the name in any case
+			break
+		}
+		if !isLetterOrDigit(path[cut]) && !r.hasGuards(found) { // an open "/admin/health" keeps "/Admin/health-check"
+			break
 		}
 
-		// A shorter route may still take the words before. Capitals hide this word from the routes in lower case.
+		// Capitals hide the last word of the match from the routes.
 		end = cut
-		for end > 0 && isWordByte(lower[end-1]) {
+		for end > 0 && isLetterOrDigit(path[end-1]) {
 			end--
 		}
-		lower = r.x.Text.Concat(lower[:end], strings.Repeat("X", cut-end), lower[cut:])
+		r.spend(len(path))
+		path = r.x.Text.Concat(path[:end], strings.Repeat("X", cut-end), path[cut:])
+		found = r.match(method, path, m, in)
 	}
+	return found
 }
 
-func isWordByte(c byte) bool {
-	return ('a' <= c|0x20 && c|0x20 <= 'z') || ('0' <= c && c <= '9') || c == '_' || c >= utf8.RuneSelf
+// endsName reports whether a backend could see the end of a name between a route's match and the rest of a path.
+// A match that ends with punctuation, such as "/admin/" or "/_", is meant for whatever follows.
+func endsName(match, rest string) bool {
+	if match == "" || !isLetterOrDigit(match[len(match)-1]) {
+		return true
+	}
+	rest = strings.TrimLeft(rest, " ")
+	if rest == "" || rest[0] < ' ' { // servers trim control characters too, or stop at them
+		return true
+	}
+	return strings.IndexByte(`/\;.`, rest[0]) >= 0 || strings.HasPrefix(rest, "%2F")
 }
 
-func lowerPath(t *pdk.Arena, path string) string {
+func isLetterOrDigit(c byte) bool {
+	return ('a' <= c|0x20 && c|0x20 <= 'z') || ('0' <= c && c <= '9') || c >= utf8.RuneSelf
+}
+
+// lower returns a path in lower case.
+func (r *reader) lower(path string) string {
+	if !r.spend(len(path)) {
+		return path
+	}
 	for i := range len(path) {
 		if 'A' <= path[i] && path[i] <= 'Z' {
-			return t.Commit(urlpath.AppendLower(t.Reserve(len(path)), path))
+			return r.x.Text.Commit(urlpath.AppendLower(r.x.Text.Reserve(len(path)), path))
 		}
 	}
 	return path

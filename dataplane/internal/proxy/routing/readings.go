@@ -1,7 +1,6 @@
 package routing
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -54,12 +53,15 @@ func (s *Search) FindReadings(current *plan.Plan, x *pdk.Exchange, route *plan.R
 	s.forwarded = x.Upstream.Path
 
 	mayClimb := strings.Contains(s.forwarded, "..")
-	isGuarded := current.HasGuardsFor(service)
-	if (mayClimb || isGuarded) && strings.HasPrefix(x.Request.Path, "/") {
+	s.isGuarded = current.HasGuardsFor(service)
+	if (mayClimb || s.isGuarded) && strings.HasPrefix(x.Request.Path, "/") {
 		r := reader{Search: s, plan: current, x: x, route: route, byPlugin: byPlugin}
-		r.read(mayClimb, isGuarded)
+		r.read(mayClimb)
 	}
 }
+
+// MayHaveReadings reports whether the request has readings, or could get some if a plugin changes its path.
+func (s *Search) MayHaveReadings() bool { return s.isGuarded }
 
 // IsOutdated reports whether a plugin has changed the upstream path since FindReadings.
 func (s *Search) IsOutdated(x *pdk.Exchange) bool {
@@ -76,36 +78,33 @@ type reader struct {
 	route *plan.Route
 	// byPlugin is set if a plugin has changed the upstream path, so the route's own plugins have run.
 	byPlugin bool
-	// work counts the bytes of the paths that were routed.
-	work int
+	// lastReadings and lastClimbs are the last results of readingsOf.
+	lastReadings []string
+	lastClimbs   bool
 }
 
-// The readings of one request may cost as much as routing maxWork bytes. A short path counts as minWork.
-const (
-	maxWork = 256 << 10
-	minWork = 128
-)
-
 //go:noinline
-func (r *reader) read(mayClimb, isGuarded bool) {
+func (r *reader) read(mayClimb bool) {
 	service := r.route.Service.Entity
 	if up := &r.x.Upstream; up.Host != service.Host || up.Port != service.Port {
 		return // a plugin has chosen another server
 	}
 
 	r.forwarding = r.findForwarding()
+	r.budget.allow(r.x.Request.RawPath)
+	r.budget.allow(r.rest) // a plugin may make a longer path; that of the upstream would count each escaped byte as three
 	if mayClimb && r.climbs() {
 		const reason = `the backend could read a ".." that leaves the service's or the rewrite's path; to allow that, forward the path as it is`
 		respond.Fail(r.x.WithReason(reason), 400, "Invalid path")
 		return
 	}
-	if isGuarded {
+	if r.isGuarded && !r.x.Exited() {
 		r.routeReadings()
 	}
 }
 
 func (r *reader) refuseAmbiguous() {
-	respond.Fail(r.x.WithReason("the backend could read the path or the method in too many ways to check its guards"), 400, "Ambiguous request")
+	respond.Fail(r.x.WithReason("the backend could read the path or the method in too many ways to check them all"), 400, "Ambiguous request")
 }
 
 // readerMatches are a reader's results: those of a reading, and of its lenient forms.
@@ -118,17 +117,21 @@ func (r *reader) routeReadings() {
 	sent := Form{r.Query.Method, r.Query.Path}
 	r.Query.Steps = 0
 
-	paths, hasAllPaths := r.appendPaths(make([]string, 0, 2))
 	methods, hasAllMethods := appendMethods(make([]string, 0, 2), r.x)
-	forwarded, hasAllForwarded := r.appendForwarded(make([]string, 0, 2), paths)
-	if !hasAllPaths || !hasAllMethods || !hasAllForwarded {
+	if !hasAllMethods {
 		r.refuseAmbiguous()
 		return
 	}
+	paths := r.appendPaths(make([]string, 0, 2))
+	forwarded := r.appendForwarded(make([]string, 0, 2), paths)
 
 	for _, m := range methods {
 		for _, p := range paths {
-			r.eachMatch(m, p, sent == Form{m, p}, r.add)
+			from := otherReading
+			if sent == (Form{m, p}) {
+				from = asSent
+			}
+			r.eachMatch(m, p, from, r.add)
 		}
 		for _, rest := range forwarded {
 			r.tryForwarded(m, rest)
@@ -141,21 +144,20 @@ func (r *reader) routeReadings() {
 	r.scratch.lenient.Reset()
 }
 
-// appendPaths appends the request's path, and the others that the backend could read. It reports whether those are all.
-func (r *reader) appendPaths(paths []string) (_ []string, complete bool) {
+// appendPaths appends the request's path, and the others that the backend could read.
+func (r *reader) appendPaths(paths []string) []string {
 	q := &r.x.Request
 	paths = append(paths, q.Path)
-	complete = true
 
 	whole := q.Path
 	if r.isRaw {
 		whole = urlpath.NormalizeEscapes(q.RawPath)
 	}
 	if (r.removed == "" || r.isRewritten) && (r.isRaw || urlpath.HasReadings(whole)) {
-		paths, complete = r.appendReadings(paths, "", whole)
+		paths = r.appendReadings(paths, "", whole)
 	}
-	if r.removed == "" || r.removed == q.Path || !complete {
-		return paths, complete
+	if r.removed == "" || r.removed == q.Path {
+		return paths
 	}
 
 	// The backend does not see the removed prefix, so "/appadmin" without "/app" is the same as "/app/admin".
@@ -163,25 +165,24 @@ func (r *reader) appendPaths(paths []string) (_ []string, complete bool) {
 	if cutsWord := q.Path[len(r.removed)] != '/'; cutsWord || urlpath.HasReadings(seen) {
 		return r.appendReadings(paths, r.removed, seen)
 	}
-	return paths, true
+	return paths
 }
 
-func (r *reader) appendReadings(paths []string, prefix, seen string) ([]string, bool) {
-	readings, _, complete := urlpath.Readings(seen)
+func (r *reader) appendReadings(paths []string, prefix, seen string) []string {
+	readings, _ := r.readingsOf(seen)
 	namesSpelling := r.namesSpelling(seen)
 	for _, reading := range readings {
+		if r.x.Exited() {
+			break
+		}
 		path := prefix + reading
-		r.Query.Path = path
-		isOpened := namesSpelling && !r.Match.Covers(&r.Query)
+		isOpened := namesSpelling && !r.takes(&r.Match, path)
 		if !isOpened && !slices.Contains(paths, path) {
 			paths = append(paths, path)
 		}
 	}
-	return paths, complete
+	return paths
 }
-
-// oddSpelling matches what backends read differently in a normalized path.
-var oddSpelling = regexp.MustCompile(`%..|[;\\]`)
 
 // namesSpelling reports whether the route's path or expression has all that is odd in a path which does not climb.
 // For example, whoever wrote the route "/a%2Fb" has opened "/a/b" in that spelling.
@@ -190,10 +191,19 @@ func (r *reader) namesSpelling(path string) bool {
 	if !strings.ContainsAny(source, "%;") || strings.Contains(path, "..") || !urlpath.HasReadings(path) {
 		return false
 	}
+
 	source = strings.ToUpper(source)
-	return !slices.ContainsFunc(oddSpelling.FindAllString(path, -1), func(odd string) bool {
-		return odd == `\` || !strings.Contains(source, odd) // in a pattern, a backslash is syntax
-	})
+	for i := 0; i < len(path); i++ {
+		switch {
+		case path[i] == '\\': // in a pattern, a backslash is syntax
+			return false
+		case path[i] == ';' && !strings.Contains(source, ";"):
+			return false
+		case path[i] == '%' && i+2 < len(path) && !strings.Contains(source, path[i:i+3]):
+			return false
+		}
+	}
+	return true
 }
 
 // matcher is plan.Plan.Match or MatchMixedCase.
@@ -202,8 +212,7 @@ type matcher func(*plan.Listener, *router.Request, *router.Match) (*plan.Route, 
 // match returns the route of a reading, or nil. If a route's pattern reaches its step limit, the request fails.
 func (r *reader) match(method, path string, m *router.Match, in matcher) *plan.Route {
 	m.Reset()
-	r.work += max(len(path), minWork)
-	if !r.x.Exited() && (r.work > maxWork || r.Query.Steps > backtrack.BudgetSteps) {
+	if !r.x.Exited() && r.Query.Steps > backtrack.BudgetSteps {
 		r.refuseAmbiguous()
 	}
 	if r.x.Exited() {
@@ -212,17 +221,29 @@ func (r *reader) match(method, path string, m *router.Match, in matcher) *plan.R
 
 	r.Query.Method = method
 	r.Query.Path = path
+	r.Query.Passes = 0
 	found, _ := in(r.Listener, &r.Query, m)
 	if m.Undecided != nil {
 		respond.Fail(r.x.WithReason("a route's regular expression reached its step limit on another reading of the path"), 500, "")
 	}
+	if !r.spendOnSearch() {
+		return nil
+	}
 	return found
+}
+
+// takes reports whether the route of m also matches a path.
+func (r *reader) takes(m *router.Match, path string) bool {
+	r.Query.Path = path
+	r.Query.Passes = 0
+	matches := m.Covers(&r.Query)
+	return r.spendOnSearch() && matches
 }
 
 // add records the reading that has just been matched, if its route guards the request's backend.
 func (r *reader) add(found *plan.Route, m *router.Match, path string) {
 	for share := range found.Shares {
-		if share.GuardsBeyond(r.route) && r.sharesBackend(share, m, path) {
+		if share.GuardsBeyond(r.route) && r.spend(len(path)) && r.sharesBackend(share, m, path) {
 			r.record(share, m, path)
 		}
 	}

@@ -37,6 +37,9 @@ type Search struct {
 	misdirected bool
 	// forwarded is the upstream path whose readings were found, or "".
 	forwarded string
+	// isGuarded is set if a guarded route may keep requests from the backend.
+	isGuarded bool
+	budget    budget
 	// scratch is nil until a request has needed it.
 	scratch *readerMatches
 }
@@ -51,6 +54,8 @@ func (s *Search) Reset() {
 	s.Decided = 0
 	s.Refused = nil
 	s.forwarded = ""
+	s.isGuarded = false
+	s.budget = budget{}
 	s.misdirected = false
 }
 

@@ -1,0 +1,162 @@
+//go:build !race
+
+// The race detector makes sync.Pool drop items at random.
+
+package proxy_test
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+// costRoutes are open routes for all paths below /x. Each is tried with a guard on its backend, and without.
+var costRoutes = map[string]string{
+	"prefix":   `"paths":["/"],"strip_path":false`,
+	"stripped": `"paths":["/x"]`,
+	"pattern":  `"paths":["~/x/(?:[a-z]+|.)*$"],"strip_path":false`,
+	"rewrite":  `"paths":["/x"],"filters":{"rewrite":{"prefix":"/x","replace_prefix":"/y"}}`,
+}
+
+// costClient serves one of costRoutes. It returns a function that sends a request on an open connection, and returns the status.
+func costClient(t testing.TB, route string, isGuarded bool) func(request []byte) int {
+	t.Helper()
+	g := newGateway(t, nil)
+	g.serve(
+		g.put("services", 1, `"url":%q`, zeroAllocUpstream(t)+"/v1"), g.put("routes", 1, `"service":1,%s`, route),
+		g.put("routes", 2, `"paths":["/admin","/x/admin","/Staff"],"service":1,"strip_path":false`),
+		g.put("plugins", 1, `"name":"key-auth","route":2,"enabled":%t`, isGuarded),
+	)
+
+	var c net.Conn
+	responses := new(bufio.Reader)
+	connect := func() {
+		var err error
+		if c, err = net.Dial("tcp", g.address); err != nil {
+			t.Fatal(err)
+		}
+		responses.Reset(c)
+	}
+	connect()
+	t.Cleanup(func() { _ = c.Close() })
+
+	return func(request []byte) int {
+		if _, err := c.Write(request); err != nil {
+			t.Fatal(err)
+		}
+		r, err := http.ReadResponse(responses, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = io.Copy(io.Discard, r.Body)
+		_ = r.Body.Close()
+		if r.Close {
+			_ = c.Close()
+			connect()
+		}
+		return r.StatusCode
+	}
+}
+
+func getRequest(path string) []byte {
+	return fmt.Appendf(nil, "GET %s HTTP/1.1\r\nHost: h\r\n\r\n", path)
+}
+
+// padded repeats filler after start, up to a length.
+func padded(start, filler string, length int) string {
+	return start + strings.Repeat(filler, max(length-len(start), 0)/len(filler))
+}
+
+// manyReadings has every kind of reading.
+const manyReadings = `/x/%40\%2F%2F.%2F;a%3B/..;/`
+
+// hostilePath returns a random start with many readings, and a random filler. Some have other methods too.
+func hostilePath(random *rand.Rand, length int) string {
+	pieces := []string{"/", "/", "a", "B", "admin", "%2F", "%2f", `\`, "%5C", ";", "%3B", "%40", ".", "..", "..;", "%2e", "%25", "%20", "-", "%C3%A9"}
+	text := func(n int) (s string) {
+		for range n {
+			s += pieces[random.IntN(len(pieces))]
+		}
+		return s
+	}
+	path := padded("/x/a/b/c/"+text(random.IntN(30)), text(1+random.IntN(12)), length)
+	return path + []string{"", "", "/", "/?_method=HEAD,PUT,POST"}[random.IntN(4)]
+}
+
+func TestLongInnocentPathsPass(t *testing.T) {
+	// An escaped URL has six readings, each of which costs more after a rewrite or in a pattern.
+	urlLengths := map[string]int{"prefix": 8000, "stripped": 8000, "rewrite": 1000, "pattern": 800}
+	for name, route := range costRoutes {
+		send := costClient(t, route, true)
+		paths := []string{
+			padded("/x/", "Ab/", 8000),
+			padded("/x/projects/group%2Fname/files/", "Dir%2F", 8000),
+			padded("/x/users/ann%40example.com/", "Ab+%3D", 8000),
+			padded("/x/compare/v1..v2/", "Dir%2F", 8000),
+			padded("/x/page;jsessionid=A1/", "Ab/", 8000),
+			padded("/x/300x200/https%3A%2F%2Fexample.com%2F", "Img%2F", urlLengths[name]),
+		}
+		if name != "pattern" { // it would run 24 times
+			paths = append(paths, padded("/x/go;jsessionid=A1/https%3A%2F%2Fexample.com%2Fa..b%3F", "Q%3D1%26", 300))
+		}
+
+		for _, path := range paths {
+			if status := send(getRequest(path)); status != http.StatusOK {
+				t.Errorf("%s: %.60s, of %d bytes: got %d, want 200", name, path, len(path), status)
+			}
+		}
+	}
+}
+
+// Each reading is a copy of the path, so the bytes that a request allocates show its work.
+func TestTheWorkOfAPathIsBounded(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for name, route := range costRoutes {
+		for _, isGuarded := range []bool{false, true} {
+			send := costClient(t, route, isGuarded)
+			if status := send(getRequest(padded(manyReadings, "a/", 7800))); status != http.StatusBadRequest {
+				t.Errorf("%s, guarded = %t: got %d for too many readings, want 400", name, isGuarded, status)
+			}
+
+			paths := []string{padded(manyReadings, "a/", 7800), padded(manyReadings, "{", 7800)}
+			for range 60 {
+				paths = append(paths, hostilePath(random, 32<<random.IntN(8)))
+			}
+			for _, path := range paths {
+				request := getRequest(path)
+				var before, after runtime.MemStats
+				runtime.ReadMemStats(&before)
+				send(request)
+				runtime.ReadMemStats(&after)
+				if got, limit := after.TotalAlloc-before.TotalAlloc, uint64(60*len(path)+256<<10); got > limit {
+					t.Errorf("%s, guarded = %t: %.80s, of %d bytes, allocated %d bytes, want at most %d", name, isGuarded, path, len(path), got, limit)
+				}
+			}
+		}
+	}
+}
+
+// BenchmarkSpellings measures round trips. No path should take over 15 times as long as the plain one of its route and length.
+func BenchmarkSpellings(b *testing.B) {
+	for name, route := range costRoutes {
+		send := costClient(b, route, true)
+		for _, length := range []int{100, 1000, 7800} {
+			random := rand.New(rand.NewPCG(1, 2))
+			paths := []string{padded("/x/", "a/", length), padded(manyReadings, "a/", length), hostilePath(random, length), hostilePath(random, length)}
+			for i, kind := range []string{"plain", "many", "random1", "random2"} {
+				b.Run(fmt.Sprintf("%s/%d/%s", name, length, kind), func(b *testing.B) {
+					request := getRequest(paths[i])
+					for b.Loop() {
+						send(request)
+					}
+				})
+			}
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package routing
+
+import "github.com/sluice-gateway/sluice/shared/base/urlpath"
+
+// The readings of a request may pass over its path maxPasses times, and over spareBytes more. The numbers keep any path below
+// 15 times the cost of a plain one; see BenchmarkSpellings.
+const (
+	maxPasses  = 56
+	spareBytes = 48 << 10
+	// copyPasses is the price of a pass that makes a reading.
+	copyPasses = 2
+	// minBytes is the least that a step costs.
+	minBytes = 64
+)
+
+// budget bounds the bytes that the readings of one request pass over, whether to make them or to route them.
+type budget struct{ limit, spent int }
+
+// allow raises the limit to that of a path.
+func (b *budget) allow(path string) { b.limit = max(b.limit, maxPasses*len(path)+spareBytes) }
+
+// spend charges the budget, and reports whether the request may continue. Past the limit, it is refused.
+func (r *reader) spend(bytes int) bool {
+	r.budget.spent += max(bytes, minBytes)
+	if r.budget.spent > r.budget.limit && !r.x.Exited() {
+		r.refuseAmbiguous()
+	}
+	return !r.x.Exited()
+}
+
+// spendOnSearch is spend for the router's last search. A costly pattern counts as if the path were long, or spareBytes
+// would pay for dozens of its runs.
+func (r *reader) spendOnSearch() bool {
+	const minBytesPerPass = 100
+	passes := r.Query.Passes
+	return r.spend(passes * max(len(r.Query.Path), passes*minBytesPerPass))
+}
+
+// readingsOf is urlpath.Readings within the budget. The checks of one request often need those of the same path.
+func (r *reader) readingsOf(path string) (list []string, climbs bool) {
+	if len(r.lastReadings) == 0 || r.lastReadings[0] != path {
+		r.lastReadings, r.lastClimbs = urlpath.Readings(path, func(bytes int) bool { return r.spend(copyPasses * bytes) })
+	}
+	return r.lastReadings, r.lastClimbs
+}

@@ -1,0 +1,154 @@
+package routing
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/headers"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
+
+// Verdicts lets the guards of several routes decide on one request. The logins of each route read the client's own headers,
+// and a config that the routes share runs once per caller. It keeps its memory across Reset.
+type Verdicts struct {
+	// isOpen is set from Open until Reset, and isRewound from Rewind until Rejoin.
+	isOpen, isRewound bool
+	// sent are the client's headers. aside are those that other routes' plugins had made of them at Rewind.
+	sent, aside headers.Snapshot
+	list        []verdict
+}
+
+// verdict is the effect of a config's access phase.
+type verdict struct {
+	config *plan.Instance
+	route  *entity.Route
+	form   Form
+	// found and left are the caller before and after the phase. added is the difference, if identifies is set.
+	found, left, added pdk.Caller
+	identifies         bool
+	before, after      headers.Snapshot
+}
+
+// Reset prepares v for the next request.
+func (v *Verdicts) Reset() {
+	if !v.isOpen {
+		return
+	}
+	v.isOpen = false
+	v.isRewound = false
+	v.sent.Reset()
+	v.aside.Reset()
+	for i := range v.list {
+		d := &v.list[i]
+		d.before.Reset()
+		d.after.Reset()
+		*d = verdict{before: d.before, after: d.after}
+	}
+	v.list = v.list[:0]
+}
+
+// Open precedes the access phase of a request that may have readings.
+func (v *Verdicts) Open(x *pdk.Exchange) {
+	v.isOpen = true
+	v.sent.Take(x)
+}
+
+// IsOpen reports whether Open was called.
+func (v *Verdicts) IsOpen() bool { return v.isOpen }
+
+// Rewind prepares the request for the logins of another route, which Rejoin must follow. They start without a caller,
+// because one with an anonymous consumer admits whoever has already logged in.
+func (v *Verdicts) Rewind(x *pdk.Exchange) {
+	v.isRewound = true
+	v.aside.Take(x)
+	v.sent.Restore(x)
+	x.SetCaller(&pdk.Caller{})
+	x.MarkCallerUnknown() // a cache does not know what the other routes' guards have decided by
+}
+
+// IsRewound reports whether Rejoin is due.
+func (v *Verdicts) IsRewound() bool { return v.isRewound }
+
+// Rejoin brings back what the other routes' plugins did to the headers, unless these logins have changed the same ones.
+// So a credential stays hidden, and a forged header stays removed.
+func (v *Verdicts) Rejoin(x *pdk.Exchange) {
+	if !v.isRewound {
+		return
+	}
+	v.isRewound = false
+
+	var current headers.Snapshot
+	current.Take(x)
+	v.aside.Restore(x)
+	headers.Merge(x, &v.sent, &current)
+}
+
+// Begin returns the access phase to run for a config: access, or one that repeats the effect of an earlier run. End must follow it.
+//
+// Begin and End are not inlined, to keep the stacks of idle connections small.
+//
+//go:noinline
+func (v *Verdicts) Begin(x *pdk.Exchange, config *plan.Instance, access func(*pdk.Exchange) error) func(*pdk.Exchange) error {
+	isNobody := x.IsCaller(&pdk.Caller{})
+	for i := range v.list {
+		// A login that named the caller itself, and did not yield to another, needs no earlier caller.
+		if d := &v.list[i]; d.answers(x, config) && (x.IsCaller(&d.found) || (isNobody && d.identifies)) {
+			access = d.repeat
+			break
+		}
+	}
+
+	v.list = slices.Grow(v.list, 1)[:len(v.list)+1]
+	d := &v.list[len(v.list)-1]
+	d.config = config
+	d.route = x.Route
+	d.form = Form{x.Request.Method, x.Request.Path}
+	d.found = x.Caller()
+	d.before.Take(x)
+	return access
+}
+
+// End follows the access phase of the config that Begin got.
+//
+//go:noinline
+func (v *Verdicts) End(x *pdk.Exchange) {
+	d := &v.list[len(v.list)-1]
+	d.left = x.Caller()
+	d.added, d.identifies = x.CallerSince(&d.found)
+	d.after.Take(x)
+}
+
+// Predict stands for Begin and End in a request that runs no plugins, and so has one caller. It reports whether the config would run.
+func (v *Verdicts) Predict(x *pdk.Exchange, config *plan.Instance) (runs bool) {
+	runs = !slices.ContainsFunc(v.list, func(d verdict) bool { return d.answers(x, config) })
+	v.list = append(v.list, verdict{config: config, route: x.Route, form: Form{x.Request.Method, x.Request.Path}})
+	return runs
+}
+
+// answers reports whether the verdict is that of a config for another route, and holds for the request as it now reads, whoever the caller is.
+//
+// A config such as forward-auth decides by the method and the path, so its verdict holds only for another case. Otherwise
+// a client could choose what the server is asked, as with "DELETE /report?_method=GET".
+func (d *verdict) answers(x *pdk.Exchange, config *plan.Instance) bool {
+	if d.config != config || d.route == x.Route {
+		return false
+	}
+	if login := config.Phases.Login; login != nil {
+		return login.Covers == nil || login.Covers(x, d.left.Credential)
+	}
+	return config.IsLimiter() || (d.form.Method == x.Request.Method && strings.EqualFold(d.form.Path, x.Request.Path))
+}
+
+func (d *verdict) repeat(x *pdk.Exchange) error {
+	x.Note("not run again: it has admitted this request for another route")
+	if x.IsCaller(&d.found) {
+		x.SetCaller(&d.left)
+	} else {
+		x.AdoptCaller(&d.added)
+	}
+	x.MarkCallerUnknown()
+	headers.Merge(x, &d.before, &d.after)
+	return nil
+}
