@@ -83,7 +83,7 @@ func TestUpgradeFromReleasePurgesByFilter(t *testing.T) {
 	for range 2 {
 		r.cli().must("purge", "--tag", "a")
 		r.want("Miss", "/redis/a")
-		old.want("Miss", "/redis/a") // a release may have stored one user's response for all, so they share no entries
+		old.want("Hit", "/redis/a") // the two versions share their entries
 		for _, rig := range []*purgeRig{r, old} {
 			rig.want("Miss", "/basic/a", "/advanced/a")
 			rig.want("Hit", "/basic/a", "/advanced/a", "/redis/a")
@@ -95,7 +95,7 @@ func TestUpgradeFromReleasePurgesByFilter(t *testing.T) {
 	r.cli().must("purge", "--route", "redis")
 	start()
 	old.want("Miss", "/redis/a")
-	r.want("Miss", "/redis/a")
+	r.want("Hit", "/redis/a")
 	r.cutOff()
 	r.cli().must("purge", "--route", "redis")
 	r.want("Miss", "/redis/a")
