@@ -25,6 +25,9 @@ type defaultChange struct {
 	released, current int
 }
 
+const guardedAdmin = `services: [{url: "http://127.0.0.1:$PLAIN_PORT", routes: [{paths: [/]},
+  {paths: [/admin], strip_path: false, plugins: [{name: key-auth}]}]}]`
+
 // defaultChanges has a row for each default that has changed since the last release, and for the ordinary traffic that the change must spare.
 var defaultChanges = []defaultChange{
 	{
@@ -66,6 +69,43 @@ upstreams:
   targets: [{target: "127.0.0.1:$PRIVATE_PORT"}]
   healthchecks: {active: {type: https, healthy: {interval: 0.1, successes: 1}, unhealthy: {interval: 0.1, tcp_failures: 1}}}`,
 		released: 503,
+		current:  200,
+	},
+	{
+		name:     "another case takes only whole names",
+		document: guardedAdmin,
+		path:     "/Admin-guide",
+		released: 401,
+		current:  200,
+	},
+	{
+		name:     "another case of a guarded name stays guarded",
+		document: guardedAdmin,
+		path:     "/Admin.php",
+		released: 401,
+		current:  401,
+	},
+	{
+		name: "a termination below 400 is no guard",
+		document: `services: [{url: "http://127.0.0.1:$PLAIN_PORT", routes: [{paths: [/]},
+  {paths: [/health], plugins: [{name: request-termination, config: {status_code: 202}}]}]}]`,
+		path:     "/Health/diet",
+		released: 202,
+		current:  200,
+	},
+	{
+		name: "the firewall refuses the names of lock files",
+		document: `services: [{url: "http://127.0.0.1:$PLAIN_PORT", routes: [{paths: [/]}]}]
+plugins: [{name: firewall}]`,
+		path:     "/files/report.lock",
+		released: 200,
+		current:  403,
+	},
+	{
+		name: "the firewall reads a list of methods without pipes",
+		document: `services: [{url: "http://127.0.0.1:$PLAIN_PORT", routes: [{paths: [/]}]}]
+plugins: [{name: firewall, config: {rules: "SecAction \"id:1,phase:1,pass,nolog,setvar:'tx.allowed_methods=GET POST'\""}}]`,
+		released: 200,
 		current:  200,
 	},
 	{
