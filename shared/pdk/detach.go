@@ -66,7 +66,7 @@ func (x *Exchange) Detach() *Exchange {
 	resp := &d.Response
 	cloneStrings(&req.Method, &req.SentMethod, &req.Scheme, &req.Host, &req.RawPath, &req.Path, &req.RawQuery)
 	cloneStrings(&req.ReceivedURI, &req.RawHeader, &req.SNI, &req.ForwardedProto, &req.ForwardedHost)
-	cloneStrings(&up.Scheme, &up.Host, &up.HostHeader, &up.Method, &up.Path, &up.FixedPath, &up.RawQuery, &resp.Reason)
+	cloneStrings(&up.Scheme, &up.Host, &up.HostHeader, &up.OpenHost, &up.Method, &up.Path, &up.FixedPath, &up.RawQuery, &resp.Reason)
 	cloneStrings(&d.Credential.ID, &d.Credential.Authority, &d.Credential.ConsumerID, &d.Credential.Key, &d.Credential.Token, &d.Credential.Secret)
 	cloneStrings(&d.MatchedPrefix, &d.Workspace, &d.WorkspaceName, &d.DefaultWorkspaceID, &d.ID)
 	f := &d.forwarded
