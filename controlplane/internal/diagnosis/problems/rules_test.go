@@ -246,7 +246,7 @@ func TestFieldsThatNameEntitiesDeclareIt(t *testing.T) {
 	name := regexp.MustCompile(`(^|_)(anonymous|cert_id|` + kind + `(_id|_name)?)$`)
 	description := regexp.MustCompile(`(?i)\b(IDs?|names?|username) of (the|an?) ` + kind + `\b`)
 	unrelated := regexp.MustCompile(`^(services host|mtls_auth_credentials subject_name|datadog .*_tag|zipkin .*_service_name|` +
-		`(pre|post)-function config.certificate|.*azure_client_id)$`)
+		`upstreams healthchecks.active.https_sni|(pre|post)-function config.certificate|.*azure_client_id)$`)
 	_, subjects := bundledSubjects()
 	for _, s := range subjects {
 		rules, leaves := declared(s.root())

@@ -104,10 +104,11 @@ func TestTamperedCache(t *testing.T) {
 			}
 			got := loadKeyed(t, dir, keyA)
 			// The format is raised in place, so it is not authenticated. Another one that this version reads changes nothing.
-			isRaised := bytes.HasPrefix(changed, fmt.Appendf(nil, "SLF%03d", currentFormat))
+			isFormat := func(format int) bool { return bytes.HasPrefix(changed, fmt.Appendf(nil, "SLF%03d", format)) }
+			isOtherFormat := isFormat(lastReleaseFormat-1) || isFormat(currentFormat)
 			isRefused := len(got.Faults) > 0 && len(got.Update.Changes) < 3
 			isIntact := len(got.Faults) == 0 && len(got.Update.Changes) == 3
-			if (isRaised && !isIntact) || (!isRaised && !isRefused) {
+			if (isOtherFormat && !isIntact) || (!isOtherFormat && !isRefused) {
 				t.Errorf("byte %d of %s: loaded %v %v", i, filepath.Base(name), got.Update.To, got.Faults)
 			}
 			// Restore the files, since a bad log may have been truncated.
