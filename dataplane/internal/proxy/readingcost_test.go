@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/url"
 	"runtime"
 	"strings"
 	"testing"
@@ -30,7 +31,7 @@ func costClient(t testing.TB, route string, isGuarded bool) func(request []byte)
 	g := newGateway(t, nil)
 	g.serve(
 		g.put("services", 1, `"url":%q`, zeroAllocUpstream(t)+"/v1"), g.put("routes", 1, `"service":1,%s`, route),
-		g.put("routes", 2, `"paths":["/admin","/x/admin","/Staff"],"service":1,"strip_path":false`),
+		g.put("routes", 2, `"paths":["/admin","/x/admin","/Staff","~/(en|de|fr)/account"],"service":1,"strip_path":false`),
 		g.put("plugins", 1, `"name":"key-auth","route":2,"enabled":%t`, isGuarded),
 	)
 
@@ -89,23 +90,30 @@ func hostilePath(random *rand.Rand, length int) string {
 	return path + []string{"", "", "/", "/?_method=HEAD,PUT,POST"}[random.IntN(4)]
 }
 
-func TestLongInnocentPathsPass(t *testing.T) {
-	// An escaped URL has six readings, each of which costs more after a rewrite or in a pattern.
-	urlLengths := map[string]int{"prefix": 8000, "stripped": 8000, "rewrite": 1000, "pattern": 800}
+// escapedURL returns a signed URL of S3 as a segment of about that length.
+func escapedURL(length int) string {
+	const start = "https://b.s3.example.com/Summer%20Sale/IMG_1.JPG?X-Amz-Credential=A%2F20270109&X-Amz-Security-Token="
+	return url.QueryEscape(padded(start, "IQoJb3JpZ2luX2Vj%2BEJr%2F", length*5/6))
+}
+
+func TestInnocentPathsPass(t *testing.T) {
+	paths := []string{
+		padded("/x/", "Ab/", 8000),
+		padded("/x/projects/group%2Fname/files/", "Dir%2F", 8000),
+		padded("/x/users/ann%40example.com/", "Ab+%3D", 8000),
+		padded("/x/compare/v1..v2/", "Dir%2F", 8000),
+		padded("/x/page;jsessionid=A1/", "Ab/", 8000),
+		padded("/x/300x200/https%3A%2F%2Fexample.com%2F", "Img%2F", 4000),
+		padded("/x/go;jsessionid=A1/https%3A%2F%2Fexample.com%2Fa..b%3F", "Q%3D1%26", 300),
+		"/x/insecure/rs:fill:300:400/plain/" + escapedURL(3000) + "@webp",
+		"/x/proxy/" + escapedURL(1000) + ";jsessionid=A1",
+		"/x/https%3A%2F%2Fexample.com%2FPhoto.jpg/",
+		"/x/%40Types%2Fnode/-/node-26.0.0.tgz",
+		"/x/tags/arn%3Aaws%3Aiam%3A%3A123%3Arole%2Faws-service-role%2FMy%40Role",
+		"/x/_api/web/GetFileByServerRelativeUrl('%2Fsites%2FShared%20Documents%2FQ1%3B%20R%26D.xlsx')/$value",
+	}
 	for name, route := range costRoutes {
 		send := costClient(t, route, true)
-		paths := []string{
-			padded("/x/", "Ab/", 8000),
-			padded("/x/projects/group%2Fname/files/", "Dir%2F", 8000),
-			padded("/x/users/ann%40example.com/", "Ab+%3D", 8000),
-			padded("/x/compare/v1..v2/", "Dir%2F", 8000),
-			padded("/x/page;jsessionid=A1/", "Ab/", 8000),
-			padded("/x/300x200/https%3A%2F%2Fexample.com%2F", "Img%2F", urlLengths[name]),
-		}
-		if name != "pattern" { // it would run 24 times
-			paths = append(paths, padded("/x/go;jsessionid=A1/https%3A%2F%2Fexample.com%2Fa..b%3F", "Q%3D1%26", 300))
-		}
-
 		for _, path := range paths {
 			if status := send(getRequest(path)); status != http.StatusOK {
 				t.Errorf("%s: %.60s, of %d bytes: got %d, want 200", name, path, len(path), status)

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -277,6 +278,16 @@ func TestGuardsHoldInEverySpelling(t *testing.T) {
 			401: {"OPTIONS /Admin"},
 		}},
 		"a preflight that cors does not answer": {twoRoutes{}, byStatus{401: {"OPTIONS /Admin" + preflight}}},
+		"a global login that the open route relaxes": {twoRoutes{
+			open: `"paths":["/public"]`, guarded: `"paths":["/"]`, openPlugins: []string{orGuest}, guards: []string{}, more: []string{`plugins 5 ` + keyAuth},
+		}, byStatus{200: {"/public/a%2Fb"}, 401: {"/public/..%2Fx"}}},
+		"patterns in a reading": {twoRoutes{guarded: `"paths":["~/(en|de)/admin","~/.*[.]env$","~/[0-9]+$"]`}, byStatus{
+			200: {"/x/..%2Ffr/admin", "/a%2Fb.envy"},
+			401: {"/x/..%2FDE/Admin", "/a;b/c.ENV;d/", "/x/..%2F12"},
+		}},
+		"one path with two sets of guards": {twoRoutes{guards: []string{admins}, more: []string{
+			`routes 5 "paths":["/admin"],"methods":["POST"],"service":1`, `plugins 5 ` + keyAuth,
+		}}, byStatus{200: {"POST /x/..%2Fadmin | Apikey: b"}, 403: {"/x/..%2Fadmin | Apikey: b"}}},
 		"too much work": {twoRoutes{}, byStatus{
 			200: {"/" + strings.Repeat("Ab/", 2500), "HEAD /a%2Fb;c/" + strings.Repeat("Ab/", 300)},
 			400: {"POST /a;b%2Fz/c%2F%2Fd%2F..%2Fe%5Cf/g%40h/" + strings.Repeat("Ab/", 2500) + " | X-HTTP-Method: HEAD"},
@@ -422,5 +433,40 @@ func TestReadingsAreNamed(t *testing.T) {
 	want := []explain.Reading{{Method: "GET", Path: "/admin/users", Route: explain.EntityRef{ID: numberedID(2), Name: "guarded"}}}
 	if fmt.Sprint(e.Readings) != fmt.Sprint(want) || e.Route.Name != "open" || len(e.Plugins) != 1 || e.Upstream.Path != "/Admin/users" {
 		t.Errorf("Explain() = %+v, want the route open, key-auth, the same path and the readings %+v", e, want)
+	}
+}
+
+// The plan's index of guarded paths is edited with each change.
+func TestReadingsAgreeWithRoutingAfterEachChange(t *testing.T) {
+	t.Parallel()
+	g := newGateway(t, nil)
+	url := testServer(t, func(http.ResponseWriter, *http.Request) {})
+	g.serve(g.put("services", 1, `"url":%q`, url), g.put("routes", 1, `"paths":["/"],"service":1`))
+
+	random := rand.New(rand.NewPCG(1, 2))
+	paths := []string{"/a", "/b", "~/(a|c)/x", "~/[ab]+$"}
+	putRoute := func(n int) {
+		g.apply(g.put("routes", n, `"paths":[%q],"strip_path":false,"service":1`, paths[random.IntN(len(paths))]))
+	}
+	for n := 2; n < 5; n++ {
+		putRoute(n)
+	}
+
+	for range 100 {
+		n := 2 + random.IntN(3)
+		switch random.IntN(3) {
+		case 0:
+			putRoute(n)
+		case 1:
+			g.apply(g.put("plugins", n, `"name":"key-auth","route":%d,"enabled":%t`, n, random.IntN(3) > 0))
+		case 2:
+			g.apply(g.put("plugins", 1, `"name":"request-size-limiting","enabled":%t`, random.IntN(2) > 0))
+		}
+
+		for _, path := range []string{"a", "b", "a/x", "c/x", "ab", "d"} {
+			if got, want := g.sendLine("/y/..%2F"+path).StatusCode, g.sendLine("/"+path).StatusCode; got != want {
+				t.Fatalf("got %d for another spelling of /%s, want %d", got, path, want)
+			}
+		}
 	}
 }

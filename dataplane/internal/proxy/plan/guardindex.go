@@ -18,6 +18,7 @@ type guardIndex struct {
 	blocking int
 	// mixedCase holds those with capitals in their paths, under their paths in lower case.
 	mixedCase routing
+	paths     guardedPaths
 }
 
 // HasGuardsFor reports whether a guarded route may keep requests from the backend of a service.
@@ -48,7 +49,9 @@ func (n *buildState) indexGuards(p *Plan, affected []change) {
 	}
 
 	backends := index.backends.Edit()
+	paths := index.paths.Edit()
 	count := func(r *Route, change int) (isGuarded bool) {
+		tallyPaths(paths, n.b.options.Flavor, r, change)
 		for share := range r.Shares {
 			switch {
 			case !share.Chain.hasBeyond(&Chain{}, isPlacedGuard):
@@ -88,6 +91,7 @@ func (n *buildState) indexGuards(p *Plan, affected []change) {
 	edit.compile() // each route compiles
 	index.mixedCase = edit.apply(requests, built)
 	index.backends = backends.Done()
+	index.paths = paths.Done()
 	p.guards = index
 }
 

@@ -297,10 +297,7 @@ func (c *compiler) compileClassic() {
 }
 
 func (c *compiler) compileRegex(e *entry, i int, pattern string) {
-	anchored := "^" + pattern
-	if c.flavor == entity.Traditional {
-		anchored = "^(?:" + pattern + ")"
-	}
+	anchored := anchor(c.flavor, pattern)
 	p, err := newPathRegex(anchored)
 	if err != nil {
 		c.recordError(indexedField("paths", i), "invalid regex: "+err.Error())
@@ -308,6 +305,14 @@ func (c *compiler) compileRegex(e *entry, i int, pattern string) {
 	}
 	e.key = schema.LiteralPrefix(anchored)
 	e.matcher = &entryMatcher{regex: p, passes: simplePasses}
+}
+
+// anchor returns the pattern that the regex of a route's path stands for.
+func anchor(flavor entity.Flavor, pattern string) string {
+	if flavor == entity.Traditional {
+		return "^(?:" + pattern + ")"
+	}
+	return "^" + pattern
 }
 
 // pathGroupNamespace is the UUID namespace from which Kong derives the IDs of a route's path groups. A

@@ -81,8 +81,8 @@ type entryMatcher struct {
 
 // The values of Request.Passes: for an expression without a regex or a simpleRegex, and for a general regex engine.
 const (
-	simplePasses = 1
-	enginePasses = 5
+	simplePasses = 2
+	enginePasses = 10
 )
 
 // sortKey is a 128-bit value that orders routes of equal priority.

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/base/urlpath"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/match/literal"
 )
@@ -19,6 +21,31 @@ var (
 	pathField   = expression.PathField()
 	methodField = expression.MethodField()
 )
+
+// anyPath is the literal that every path has.
+var anyPath = literal.Literal{AtStart: true}
+
+// PathLiterals returns literals of which a path must have one, in any case, to match a route.
+// For example, that is "/admin" at the start for the path "/admin", and anywhere for "~/(en|de)/admin".
+func PathLiterals(flavor entity.Flavor, r *entity.Route) (out literal.Clause) {
+	if len(r.Paths) == 0 || r.Expression != "" {
+		return literal.Clause{anyPath}
+	}
+
+	for _, p := range r.Paths {
+		path := urlpath.ParseRoutePath(p)
+		if !path.Regex {
+			out = append(out, literal.Literal{Text: path.Text, AtStart: true})
+			continue
+		}
+		clauses := literal.Required(anchor(flavor, path.Text))
+		if len(clauses) == 0 {
+			return literal.Clause{anyPath}
+		}
+		out = append(out, clauses[0]...)
+	}
+	return out
+}
 
 // mayIndex reports whether each entry of the route may be stored under that many keys.
 func (c *compiledRoute) mayIndex(keys int) bool {

@@ -5,24 +5,32 @@ import "github.com/sluice-gateway/sluice/shared/base/urlpath"
 // The readings of a request may pass over its path maxPasses times, and over spareBytes more. The numbers keep any path below
 // 15 times the cost of a plain one; see BenchmarkSpellings.
 const (
-	maxPasses  = 56
-	spareBytes = 48 << 10
+	maxPasses  = 64
+	spareBytes = 256 << 10
+	// freeSearches is how often the costliest pattern may run besides, because a plain request runs patterns too.
+	freeSearches = 3
 	// copyPasses is the price of a pass that makes a reading.
 	copyPasses = 2
 	// minBytes is the least that a step costs.
-	minBytes = 64
+	minBytes = 256
 )
 
 // budget bounds the bytes that the readings of one request pass over, whether to make them or to route them.
-type budget struct{ limit, spent int }
+type budget struct {
+	spent int
+	// length is that of the request's longest path, and patternPasses the highest router.Request.Passes so far.
+	length, patternPasses int
+}
 
 // allow raises the limit to that of a path.
-func (b *budget) allow(path string) { b.limit = max(b.limit, maxPasses*len(path)+spareBytes) }
+func (b *budget) allow(path string) { b.length = max(b.length, len(path)) }
+
+func (b *budget) limit() int { return (maxPasses+freeSearches*b.patternPasses)*b.length + spareBytes }
 
 // spend charges the budget, and reports whether the request may continue. Past the limit, it is refused.
 func (r *reader) spend(bytes int) bool {
 	r.budget.spent += max(bytes, minBytes)
-	if r.budget.spent > r.budget.limit && !r.x.Exited() {
+	if r.budget.spent > r.budget.limit() && !r.x.Exited() {
 		r.refuseAmbiguous()
 	}
 	return !r.x.Exited()
@@ -31,8 +39,9 @@ func (r *reader) spend(bytes int) bool {
 // spendOnSearch is spend for the router's last search. A costly pattern counts as if the path were long, or spareBytes
 // would pay for dozens of its runs.
 func (r *reader) spendOnSearch() bool {
-	const minBytesPerPass = 100
+	const minBytesPerPass = 50
 	passes := r.Query.Passes
+	r.budget.patternPasses = max(r.budget.patternPasses, passes)
 	return r.spend(passes * max(len(r.Query.Path), passes*minBytesPerPass))
 }
 

@@ -30,6 +30,14 @@ const (
 // eachMatch visits the other routes of the workspace that take a reading. It also tries the forms that a lenient
 // backend such as Express takes for the same request: HEAD as GET, without a final slash, and in any case.
 func (r *reader) eachMatch(method, path string, from origin, visit visitor) {
+	paths := []string{path, strings.TrimSuffix(path, "/")}
+	if path == "/" || paths[1] == path {
+		paths = paths[:1]
+	}
+	if from != asSent && !slices.ContainsFunc(paths, r.mayBeGuarded) {
+		return
+	}
+
 	match := func(method, path string, m *router.Match) *plan.Route {
 		found := r.match(method, path, m, r.plan.Match)
 		if from == stripped && r.hasGuards(found) {
@@ -57,10 +65,6 @@ func (r *reader) eachMatch(method, path string, from origin, visit visitor) {
 	if method != http.MethodHead {
 		methods = methods[:1]
 	}
-	paths := []string{path, strings.TrimSuffix(path, "/")}
-	if path == "/" || paths[1] == path {
-		paths = paths[:1]
-	}
 
 	for _, p := range paths {
 		lower := r.lower(p)
@@ -81,6 +85,11 @@ func (r *reader) eachMatch(method, path string, from origin, visit visitor) {
 			}
 		}
 	}
+}
+
+// mayBeGuarded spares most readings their searches, which can run the patterns of open routes many times.
+func (r *reader) mayBeGuarded(path string) bool {
+	return r.spend(len(path)) && r.plan.MayGuardBeyond(r.route, path)
 }
 
 // yieldsCapitals reports whether the route of a path, if any, leaves its lower case to another. One without capitals has

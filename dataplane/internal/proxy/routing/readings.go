@@ -78,9 +78,6 @@ type reader struct {
 	route *plan.Route
 	// byPlugin is set if a plugin has changed the upstream path, so the route's own plugins have run.
 	byPlugin bool
-	// lastReadings and lastClimbs are the last results of readingsOf.
-	lastReadings []string
-	lastClimbs   bool
 }
 
 //go:noinline

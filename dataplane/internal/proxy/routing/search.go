@@ -40,6 +40,9 @@ type Search struct {
 	// isGuarded is set if a guarded route may keep requests from the backend.
 	isGuarded bool
 	budget    budget
+	// lastReadings and lastClimbs are the last results of reader.readingsOf.
+	lastReadings []string
+	lastClimbs   bool
 	// scratch is nil until a request has needed it.
 	scratch *readerMatches
 }
@@ -56,6 +59,7 @@ func (s *Search) Reset() {
 	s.forwarded = ""
 	s.isGuarded = false
 	s.budget = budget{}
+	s.lastReadings = nil
 	s.misdirected = false
 }
 
