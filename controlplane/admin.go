@@ -5,31 +5,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/lostwrites"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/shared/base/version"
 	"github.com/sluice-gateway/sluice/shared/process/logging"
-	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // openAdmin creates the Admin API and the checks whose results it reports.
 func (c *ControlPlane) openAdmin(context.Context) (err error) {
-	c.revisions, err = history.New(history.Options{
-		Store: c.store,
-		Kinds: catalog.StoredKinds(c.kinds, c.registry.Set),
-		Mask:  func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(c.kinds, kind, o) },
-	})
-	if err != nil {
-		return err
-	}
-
 	c.collisions = &isolation.Scanner{Store: c.store}
 	c.lostWrites = lostwrites.New(lostwrites.Options{
 		Store:   c.store,

@@ -6,10 +6,13 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/access/audit"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/hashmemo"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
@@ -19,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/plugins"
 	"github.com/sluice-gateway/sluice/shared/process/lifecycle"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // openCatalog opens the store and the components that write configuration to it. Commands that serve nothing run only
@@ -32,8 +36,9 @@ func (c *ControlPlane) openCatalog(ctx context.Context) error {
 		c.loadPlugins,
 		c.openKongWatcher,
 		c.prepareWrites,
+		c.openHistory,
 		c.createCatalog,
-		c.removeStartupMark,
+		c.removeStartupMarks,
 	)
 }
 
@@ -53,6 +58,7 @@ func (c *ControlPlane) lockPrefix(context.Context) error {
 
 // dropSecondStore migrates a prefix in which release 0.12.0 has loaded a startup file.
 func (c *ControlPlane) dropSecondStore(context.Context) error {
+	c.o.ranFromFile = c.o.ranFromFile || state.RanFromFile(c.s)
 	unused, err := state.DropSecondStore(c.s)
 	if unused != "" {
 		c.log.Warn(`the prefix had two stores, and the one that was used last stays in use; delete the other, or return to it with "restore"`, "other", unused)
@@ -135,6 +141,15 @@ func (c *ControlPlane) prepareWrites(ctx context.Context) error {
 	return nil
 }
 
+func (c *ControlPlane) openHistory(context.Context) (err error) {
+	c.revisions, err = history.New(history.Options{
+		Store: c.store,
+		Kinds: catalog.StoredKinds(c.kinds, c.registry.Set),
+		Mask:  func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(c.kinds, kind, o) },
+	})
+	return err
+}
+
 func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
 	c.catalog, err = catalog.New(ctx, catalog.Options{
 		Store:            c.writeStore,
@@ -162,11 +177,16 @@ func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
 		c.log.Warn("cannot yet delete the entities that refer to deleted ones", "error", err)
 	}
 
+	var accept bulk.Acceptor
+	if state.StartupFileOf(c.s).Role == state.FileIsSource {
+		accept = c.acceptDocument
+	}
 	c.declarative = declarative.New(declarative.Options{
 		Catalog:         c.catalog,
 		Kinds:           c.kinds,
 		Plugins:         c.registry.Set,
 		DBLess:          c.s.String("database") == "off",
+		Accept:          accept,
 		DBLessIsImplied: c.s.ImpliesNoDatabase(),
 		Logger:          c.log,
 	})

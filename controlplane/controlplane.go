@@ -30,6 +30,9 @@ type Options struct {
 	StopTimeout time.Duration
 	// Logger receives the control plane's logs; nil discards them.
 	Logger hclog.Logger
+
+	// ranFromFile is state.RanFromFile until the startup file is loaded. A check passes it on to its copy of the store.
+	ranFromFile bool
 }
 
 // New opens the store and the listeners. Its errors name the invalid setting. The caller must call

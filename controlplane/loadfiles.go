@@ -35,7 +35,7 @@ func LoadFiles(ctx context.Context, o Options, paths []string, except ...string)
 	}
 	defer in.Close()
 	err = o.withEmptyCatalog(ctx, func(c *ControlPlane) error {
-		if err := c.replaceWith(ctx, in, c.declarative.Replace, ""); err != nil {
+		if err := c.replaceWith(ctx, in, ""); err != nil {
 			return err
 		}
 		entities, err = c.storedEntities(c.catalog.StreamedKinds()...)
@@ -45,8 +45,8 @@ func LoadFiles(ctx context.Context, o Options, paths []string, except ...string)
 }
 
 // replaceWith loads a whole configuration and logs its warnings. Each warning and error starts with prefix.
-func (c *ControlPlane) replaceWith(ctx context.Context, in *declarative.Input, load verdict.Load, prefix string) error {
-	v, err := verdict.OfInput(ctx, in, nil, load)
+func (c *ControlPlane) replaceWith(ctx context.Context, in *declarative.Input, prefix string) error {
+	v, err := verdict.OfInput(ctx, in, nil, c.declarative.Replace)
 	if err != nil {
 		return fmt.Errorf("%s%w", prefix, err)
 	}

@@ -119,3 +119,18 @@ func TestSecondStoreTakesAnEditedFile(t *testing.T) {
 	}
 	openTestPlane(t, prefix).wantConsumers("next")
 }
+
+// A first load that changes nothing leaves no revision, so only the origin shows that the copy has run from a file.
+func TestSecondStoreCountsAsMarked(t *testing.T) {
+	t.Parallel()
+	for origin, starts := range map[string]bool{`{"first_load":1}`: true, `{"first_load":0}`: false} {
+		prefix := prefixWithSecondStore(t)
+		path := filepath.Join(prefix, "sluice.db")
+		if err := errors.Join(os.Rename(path, path+".declared"), os.WriteFile(path+".declared.origin", []byte(origin), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if err := checkAndStart(t, prefix, fileFlag(consumersDocument(""))); (err == nil) != starts {
+			t.Errorf("with the origin %s, the start returned %v, want it to succeed: %t", origin, err, starts)
+		}
+	}
+}

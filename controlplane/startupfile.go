@@ -16,7 +16,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
-	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
 // hashMemoFile is the file in the prefix that recognizes the unchanged passwords of declarative_config.
@@ -57,14 +56,13 @@ func (c *ControlPlane) loadDeclarativeConfig(ctx context.Context, open fileOpene
 	defer c.pluginCheck.loadingFile.Store(false)
 	deleted := deletions{}
 	ctx = batch.Observe(ctx, deleted.observe)
-	load := c.declarative.ReplaceIf(func(tx store.WriteTx, loaded bulk.DeclareResult) error {
-		return c.acceptStartupFile(tx, loaded, deleted)
-	})
-	err = c.replaceWith(bulk.ForStartupFile(bulk.RememberHashes(ctx)), in, load, file.Setting+": ")
-	if errors.Is(err, declarative.ErrSkipsConsumers) {
+	err = c.replaceWith(bulk.ForStartupFile(bulk.RememberHashes(ctx)), in, file.Setting+": ")
+	switch {
+	case errors.Is(err, errOtherWrites):
+		return fmt.Errorf("%w (%s); %s", err, deleted, chooseDatabase)
+	case errors.Is(err, declarative.ErrSkipsConsumers):
 		return fmt.Errorf("%w; %s", err, chooseDatabase)
-	}
-	if err != nil {
+	case err != nil:
 		return err
 	}
 

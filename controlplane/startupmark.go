@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -9,48 +10,74 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// metaStartupFile marks a store whose configuration comes from a startup file, so that any version of the file may replace it.
-// A load of the file sets the mark, and a process that accepts other writes removes it.
+// metaStartupFile holds the startupMarks. A process that accepts writes removes them when it starts.
 const metaStartupFile = "startup_file"
 
-// chooseDatabase ends the refusal of a startup file that only implies database = off.
+// startupMarks has, by the ID of a workspace, a revision at which its configuration came from a startup file. Any version of
+// the file may replace that. A mark says nothing of later revisions, which another control plane or release may have written.
+type startupMarks map[string]uint64
+
+// errOtherWrites refuses a startup file that only implies database = off.
+var errOtherWrites = errors.New("the file would delete entities from a store that has other writes")
+
+// chooseDatabase ends the message of such a refusal.
 const chooseDatabase = "set database = off to run from the file and delete all that it lacks, or database = postgres to run from the store and ignore the file"
 
-// acceptStartupFile ends the transaction that loads the startup file. It refuses a deletion that nobody has asked for, and marks the store.
+// acceptDocument ends each transaction that loads a document into a gateway with a startup file. It refuses a deletion by that file
+// which nobody has asked for, and marks the workspace.
 //
 // For example, database is not set, and the file lacks a stored consumer:
-//   - An operator has added the consumer with the Admin API. The load is refused.
+//   - An operator has added the consumer with POST /consumers. The load is refused.
 //   - The last start has loaded a file with that consumer, or the last write was an apply of one. The consumer is deleted.
-func (c *ControlPlane) acceptStartupFile(tx store.WriteTx, loaded bulk.DeclareResult, deleted deletions) error {
-	marked, err := hasStartupMark(tx)
-	if marked || err != nil {
+func (c *ControlPlane) acceptDocument(ctx context.Context, tx store.WriteTx, loaded bulk.DeclareResult) error {
+	marks, err := readStartupMarks(tx)
+	if err != nil {
 		return err
 	}
+	since, marked := marks[loaded.Workspace]
+	changes := loaded.Tally != bulk.Tally{}
+	isStartupFile := bulk.IsStartupFile(ctx)
 
-	if c.s.ImpliesNoDatabase() && loaded.Deleted > 0 {
-		replaced, err := c.revisions.EndsInReplacement(tx, loaded.Workspace)
+	hasOtherWrites := false
+	if !c.o.ranFromFile {
+		hasOtherWrites, err = c.revisions.HasOtherWrites(tx, loaded.Workspace, since, marked)
 		if err != nil {
 			return fmt.Errorf("read the history: %w", err)
 		}
-		if !replaced {
-			return fmt.Errorf("the file would delete entities from a store that has other writes (%s); %s", deleted, chooseDatabase)
-		}
 	}
-	return tx.SetMeta(metaStartupFile, []byte("1"))
+
+	switch {
+	case hasOtherWrites && !isStartupFile: // a posted document may be partial, so it only carries a mark forward
+		return nil
+	case hasOtherWrites && loaded.Deleted > 0 && c.s.ImpliesNoDatabase():
+		return errOtherWrites
+	case !hasOtherWrites && marked && !changes: // a restart must work on a full disk
+		return nil
+	}
+
+	marks[loaded.Workspace] = tx.Position().Revision
+	if changes {
+		marks[loaded.Workspace]++
+	}
+	value, err := json.Marshal(marks)
+	if err != nil {
+		return err
+	}
+	return tx.SetMeta(metaStartupFile, value)
 }
 
-// removeStartupMark removes the mark if this process accepts writes. It only reads a store that has none.
-func (c *ControlPlane) removeStartupMark(ctx context.Context) error {
+// removeStartupMarks removes the marks if this process accepts writes, because the history may lose those. It only reads a store without marks.
+func (c *ControlPlane) removeStartupMarks(ctx context.Context) error {
 	if c.s.String("database") == "off" {
 		return nil
 	}
 
-	var marked bool
+	var marks startupMarks
 	err := c.store.ViewCached(func(tx store.Tx) (err error) {
-		marked, err = hasStartupMark(tx)
+		marks, err = readStartupMarks(tx)
 		return err
 	})
-	if !marked || err != nil {
+	if len(marks) == 0 || err != nil {
 		return err
 	}
 
@@ -61,10 +88,14 @@ func (c *ControlPlane) removeStartupMark(ctx context.Context) error {
 	return nil
 }
 
-func hasStartupMark(tx store.Tx) (bool, error) {
-	_, err := tx.Meta(metaStartupFile)
-	if errors.Is(err, store.ErrNotFound) {
-		return false, nil
+func readStartupMarks(tx store.Tx) (startupMarks, error) {
+	marks := startupMarks{}
+	value, err := tx.Meta(metaStartupFile)
+	if err == nil {
+		err = json.Unmarshal(value, &marks)
 	}
-	return err == nil, err
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return nil, fmt.Errorf("read the marks of the startup file: %w", err)
+	}
+	return marks, nil
 }

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/process/settings"
+	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/testkit/postgrestest"
 )
@@ -192,6 +194,36 @@ func TestStartupFileOnAStoreWithOtherWrites(t *testing.T) {
 	write("bob")
 	wantRefusal(t, checkAndStart(t, prefix, fileFlag(consumersDocument(""))), "(consumers: 1)")
 	openTestPlane(t, prefix).wantConsumers("bob")
+}
+
+// Release 0.12.0, or another control plane that already runs, writes without removing the mark.
+func TestMarkCoversNoLaterWrite(t *testing.T) {
+	t.Parallel()
+	prefix := t.TempDir()
+	file := fileFlag(consumersDocument("", "ann"))
+	p := openTestPlane(t, prefix, file)
+	p.call(`POST /config {"_format_version":"3.0","_info":{"select_tags":["a"]},"consumers":[{"username":"posted"}]}`, false, 201)
+	p.stop()
+
+	p = openTestPlane(t, prefix, file)
+	p.wantConsumers("ann")
+	if _, err := p.catalog.Insert(t.Context(), entity.Consumers, schema.Object{"username": "bob"}); err != nil {
+		t.Fatal(err)
+	}
+	p.call(`POST /config {"_format_version":"3.0","_info":{"select_tags":["a"]},"consumers":[{"username":"posted"}]}`, false, 201)
+	p.stop()
+	wantRefusal(t, checkAndStart(t, prefix, file), "(consumers: 2)")
+}
+
+func TestMarkCoversOneWorkspace(t *testing.T) {
+	t.Parallel()
+	prefix := t.TempDir()
+	p := openTestPlane(t, prefix)
+	p.call(`POST /consumers {"username":"ann"}`, false, 201)
+	p.stop()
+
+	openTestPlane(t, prefix, fileFlag(`{"_format_version":"3.0","_workspace":"team","consumers":[{"username":"bob"}]}`)).stop()
+	wantRefusal(t, checkAndStart(t, prefix, fileFlag(consumersDocument(""))), "(consumers: 1)")
 }
 
 func TestImpliedModeNeverIgnoresSkipConsumers(t *testing.T) {

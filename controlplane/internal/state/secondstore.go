@@ -19,11 +19,19 @@ import (
 // migrates such a prefix to one store.
 
 const (
-	// originFile has the SHA-256 of the store of which the second store is a copy.
+	// originFile holds an origin.
 	originFile = settings.SecondStoreFile + ".origin"
 	// unusedFile is the name of the store that a migration sets aside.
 	unusedFile = StoreFile + ".unused"
 )
+
+// origin is the content of originFile, which exists only if there is a first store.
+type origin struct {
+	// Digest is the SHA-256 of the first store. It is empty if 0.12.0 stopped while it opened that store itself.
+	Digest string `json:"digest"`
+	// FirstLoad is the second store's revision after its first startup file, or 0.
+	FirstLoad uint64 `json:"first_load"`
+}
 
 // StorePath returns the file that holds the store. Until DropSecondStore has run, that can be the second store.
 func StorePath(s *settings.Settings) string {
@@ -35,6 +43,15 @@ func StorePath(s *settings.Settings) string {
 		return first
 	}
 	return second
+}
+
+// RanFromFile reports whether the store is a second store into which a startup file has been loaded.
+func RanFromFile(s *settings.Settings) bool {
+	if _, second := storeFiles(s); Shared(s) || StorePath(s) != second {
+		return false
+	}
+	o, err := readOrigin(s)
+	return err == nil && (o == nil || o.FirstLoad > 0)
 }
 
 // DropSecondStore makes StoreFile the file at StorePath. If the prefix has both stores, it renames the other one, and
@@ -83,27 +100,27 @@ func isOutdated(s *settings.Settings) (bool, error) {
 		return false, nil
 	}
 
+	o, err := readOrigin(s)
+	if err != nil || o == nil || o.Digest == "" {
+		return false, err
+	}
+	digest, err := digestOf(first)
+	return err == nil && digest != o.Digest, err
+}
+
+// readOrigin returns nil if there is no file.
+func readOrigin(s *settings.Settings) (o *origin, err error) {
 	content, err := os.ReadFile(originPath(s))
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-
-	var origin struct {
-		// Digest is empty if 0.12.0 stopped while it opened the first store itself.
-		Digest string `json:"digest"`
+		return nil, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(content, &origin)
+		err = json.Unmarshal(content, &o)
 	}
 	if err != nil {
-		return false, fmt.Errorf("read %s: %w", originPath(s), err)
+		return nil, fmt.Errorf("read %s: %w", originPath(s), err)
 	}
-	if origin.Digest == "" {
-		return false, nil
-	}
-
-	digest, err := digestOf(first)
-	return err == nil && digest != origin.Digest, err
+	return o, nil
 }
 
 func storeFiles(s *settings.Settings) (first, second string) {

@@ -48,7 +48,7 @@ func (c *Catalog) Declare(ctx context.Context, d bulk.Declaration) (out bulk.Dec
 		if err != nil || d.Accept == nil {
 			return err
 		}
-		return d.Accept(tx, out)
+		return d.Accept(ctx, tx, out)
 	})
 	if err == nil && d.Info().Confirms != 0 && c.o.OnConfirm != nil {
 		out.Position = c.o.OnConfirm(out.Position)

@@ -44,6 +44,8 @@ type Options struct {
 	DBLess bool
 	// DBLessIsImplied means that no operator has chosen DB-less mode: only the startup file implies it.
 	DBLessIsImplied bool
+	// Accept is bulk.Declaration.Accept for each document.
+	Accept bulk.Acceptor
 	// Logger may be nil.
 	Logger hclog.Logger
 }
@@ -137,6 +139,10 @@ var ErrMergeUnsupported = &reject.Error{
 	Message: "cannot merge into the configuration when not using a database: put it into the declarative configuration, and load that",
 }
 
+// ErrSkipsConsumers refuses a startup file that has _info.skip_consumers, if the file only implies DB-less mode. That mode
+// ignores the field, and so would delete the consumers that it protects.
+var ErrSkipsConsumers = errors.New("_info.skip_consumers leaves the consumers to the Admin API, but a startup file makes that read-only")
+
 // Preview returns what Load or Merge would change, and returns the same errors.
 func (s *Service) Preview(ctx context.Context, workspace string, document io.Reader, merge, flatten bool) (*bulk.Preview, error) {
 	if merge && s.o.DBLess {
@@ -207,6 +213,7 @@ func (s *Service) parseAndDeclare(ctx context.Context, document io.Reader, o dec
 		Warn:            f.warnOfEntity,
 		KeepExistingIDs: f.info.keepExistingIDs,
 		ForcedIDs:       f.info.forcedIDs,
+		Accept:          s.o.Accept,
 	}
 
 	if f.errorCount > schema.MaxErrors {

@@ -64,23 +64,35 @@ func (h *History) isOperatorChange(set *store.ChangeSet, changes []store.Change)
 	return authorOf(set) == ByOperator && (restorable || set.Omitted)
 }
 
-// EndsInReplacement reports whether the last operator's change has replaced the workspace with the given ID. Replacements
-// of other workspaces do not count as changes. It reports false if the history no longer has any change.
-func (h *History) EndsInReplacement(tx store.Tx, workspace string) (replaced bool, err error) {
-	err = EachRetained(tx, func(set *store.ChangeSet) bool {
+// HasOtherWrites reports whether an operator has changed anything since a document last replaced the workspace with the given ID.
+// Changes of other workspaces do not count. It reads the revisions after since, and replaced says whether that one stands for a
+// replacement. Without any replacement, it reports true.
+func (h *History) HasOtherWrites(tx store.Tx, workspace string, since uint64, replaced bool) (bool, error) {
+	oldest, err := oldestRetainedRevision(tx)
+	first, last := max(oldest, since+1), tx.Position().Revision
+	if err != nil || first > last {
+		return !replaced, err
+	}
+
+	err = eachChangeSet(tx, first, last, func(set *store.ChangeSet) {
 		if !h.isOperatorChange(set, set.Changes) {
-			return true
+			return
 		}
 		_, changesWorkspace := h.filterChanges(set, &workspace)
 		switch {
-		case set.Summary != ReplaceSummary:
-			replaced = false
 		case changesWorkspace, set.Omitted:
-			replaced = true
+			replaced = set.Summary == ReplaceSummary
+		case set.Summary != ReplaceSummary && slices.ContainsFunc(set.Changes, h.isGlobal):
+			replaced = false
 		}
-		return true
 	})
-	return replaced, err
+	return !replaced, err
+}
+
+// isGlobal reports whether a change is that of an entity which belongs to no workspace.
+func (h *History) isGlobal(c store.Change) bool {
+	def := h.o.Kinds.ByKind(c.Kind)
+	return def == nil || !def.Schema.Workspaceable
 }
 
 // isSameEntity reports whether two bodies differ at most in their timestamps, as after a repeated PUT. Nil means absent.

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"context"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
@@ -44,7 +45,7 @@ type Declaration struct {
 
 // Acceptor sees what a declaration has changed before that is committed, and may write too. Its error cancels the transaction.
 // The result has no Position yet.
-type Acceptor func(tx store.WriteTx, result DeclareResult) error
+type Acceptor func(ctx context.Context, tx store.WriteTx, result DeclareResult) error
 
 func (d *Declaration) op() schema.Op {
 	switch {
