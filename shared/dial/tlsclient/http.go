@@ -61,7 +61,7 @@ func HTTP(o HTTPOptions) *http.Client {
 func (v Verification) Secure(t *http.Transport, roots *x509.CertPool) {
 	t.TLSClientConfig = Config()
 	t.TLSClientConfig.RootCAs = roots
-	t.TLSClientConfig.InsecureSkipVerify = v.Skip
+	t.TLSClientConfig.InsecureSkipVerify = v.Skip //nolint:gosec // only if the config says so
 
 	t.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, _ := net.SplitHostPort(address) // net/http always passes host:port
