@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
-// metaStartupFile holds the startupMarks. A process that accepts writes removes them when it starts.
+// metaStartupFile holds the startupMarks.
 const metaStartupFile = "startup_file"
 
 // startupMarks has, by the ID of a workspace, a revision at which its configuration came from a startup file. Any version of
@@ -39,7 +39,7 @@ func (c *ControlPlane) acceptDocument(ctx context.Context, tx store.WriteTx, loa
 	isStartupFile := bulk.IsStartupFile(ctx)
 
 	hasOtherWrites := false
-	if !c.o.ranFromFile {
+	if !c.o.hasOnlyDocuments {
 		hasOtherWrites, err = c.revisions.HasOtherWrites(tx, loaded.Workspace, since, marked)
 		if err != nil {
 			return fmt.Errorf("read the history: %w", err)
@@ -64,28 +64,6 @@ func (c *ControlPlane) acceptDocument(ctx context.Context, tx store.WriteTx, loa
 		return err
 	}
 	return tx.SetMeta(metaStartupFile, value)
-}
-
-// removeStartupMarks removes the marks if this process accepts writes, because the history may lose those. It only reads a store without marks.
-func (c *ControlPlane) removeStartupMarks(ctx context.Context) error {
-	if c.s.String("database") == "off" {
-		return nil
-	}
-
-	var marks startupMarks
-	err := c.store.ViewCached(func(tx store.Tx) (err error) {
-		marks, err = readStartupMarks(tx)
-		return err
-	})
-	if len(marks) == 0 || err != nil {
-		return err
-	}
-
-	_, err = c.store.Update(ctx, store.Info{Summary: "leave the startup file"}, func(tx store.WriteTx) error { return tx.SetMeta(metaStartupFile, nil) })
-	if err != nil {
-		return fmt.Errorf("record that the store no longer follows a startup file: %w", err)
-	}
-	return nil
 }
 
 func readStartupMarks(tx store.Tx) (startupMarks, error) {

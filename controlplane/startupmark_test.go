@@ -8,9 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/process/settings"
-	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 	"github.com/sluice-gateway/sluice/shared/testkit/postgrestest"
 )
@@ -78,7 +76,8 @@ type startupModel struct {
 	prefix string
 	args   []string
 
-	consumers        []string
+	consumers []string
+	// replaced is set if the last write was a whole document, and marked if the last start had a file.
 	marked, replaced bool
 	names            int
 	outcomes         map[string]int
@@ -133,7 +132,7 @@ func (m *startupModel) load() {
 	}
 
 	err := checkAndStart(m.t, m.prefix, args...)
-	isAskedFor := isExplicit || m.marked || m.replaced
+	isAskedFor := isExplicit || m.replaced
 	if deletes && !isAskedFor {
 		m.outcomes["refused"]++
 		wantRefusal(m.t, err, "(consumers: 1)")
@@ -146,7 +145,7 @@ func (m *startupModel) load() {
 	if deletes && !isExplicit {
 		m.outcomes[fmt.Sprint("deleted, marked ", m.marked)]++
 	}
-	m.replaced = m.replaced || !slices.Equal(next, m.consumers)
+	m.replaced = true
 	m.consumers = next
 	m.marked = true
 }
@@ -196,23 +195,47 @@ func TestStartupFileOnAStoreWithOtherWrites(t *testing.T) {
 	openTestPlane(t, prefix).wantConsumers("bob")
 }
 
-// Release 0.12.0, or another control plane that already runs, writes without removing the mark.
-func TestMarkCoversNoLaterWrite(t *testing.T) {
+const postedConsumer = `POST /config {"_format_version":"3.0","_info":{"select_tags":["a"]},"consumers":[{"username":"posted"}]}`
+
+func TestStartupFileUndoesPostedDocuments(t *testing.T) {
 	t.Parallel()
 	prefix := t.TempDir()
 	file := fileFlag(consumersDocument("", "ann"))
 	p := openTestPlane(t, prefix, file)
-	p.call(`POST /config {"_format_version":"3.0","_info":{"select_tags":["a"]},"consumers":[{"username":"posted"}]}`, false, 201)
+	p.call(postedConsumer, false, 201)
 	p.stop()
+	openTestPlane(t, prefix, file).wantConsumers("ann")
+}
 
-	p = openTestPlane(t, prefix, file)
-	p.wantConsumers("ann")
-	if _, err := p.catalog.Insert(t.Context(), entity.Consumers, schema.Object{"username": "bob"}); err != nil {
-		t.Fatal(err)
+func TestMarkCoversNoWriteOfAnotherControlPlane(t *testing.T) {
+	testkit.Integration(t)
+	t.Parallel()
+	store := "--store_url=" + postgrestest.New(t).URL()
+	file := fileFlag(consumersDocument("", "ann"))
+	writable := openTestPlane(t, t.TempDir(), store)
+	p := openTestPlane(t, t.TempDir(), store, file)
+
+	writable.call(`POST /consumers {"username":"bob"}`, false, 201)
+	p.call(postedConsumer, false, 201)
+	wantRefusal(t, checkAndStart(t, t.TempDir(), store, file), "(consumers: 2)")
+}
+
+func TestMarkCoversNoWriteThatTheHistoryHasLost(t *testing.T) {
+	t.Parallel()
+	prefix := t.TempDir()
+	const short = "--history_revisions=100"
+	file := fileFlag(consumersDocument("", "ann"))
+	openTestPlane(t, prefix, short, file).stop()
+
+	p := openTestPlane(t, prefix, short)
+	p.call(`POST /workspaces {"name":"team"}`, false, 201)
+	p.call(`POST /consumers {"username":"bob"}`, false, 201)
+	for i := range 400 {
+		p.call(fmt.Sprintf(`POST /team/consumers {"username":"c%d"}`, i), false, 201)
 	}
-	p.call(`POST /config {"_format_version":"3.0","_info":{"select_tags":["a"]},"consumers":[{"username":"posted"}]}`, false, 201)
+	p.call("GET /history/3 ", false, 410)
 	p.stop()
-	wantRefusal(t, checkAndStart(t, prefix, file), "(consumers: 2)")
+	wantRefusal(t, checkAndStart(t, prefix, short, file), "(consumers: 1)")
 }
 
 func TestMarkCoversOneWorkspace(t *testing.T) {

@@ -65,11 +65,13 @@ func (h *History) isOperatorChange(set *store.ChangeSet, changes []store.Change)
 }
 
 // HasOtherWrites reports whether an operator has changed anything since a document last replaced the workspace with the given ID.
-// Changes of other workspaces do not count. It reads the revisions after since, and replaced says whether that one stands for a
-// replacement. Without any replacement, it reports true.
+// Changes of other workspaces do not count. It also reports true if the history has no replacement, or has lost revisions since the last one.
+//
+// It reads the revisions after since. replaced says whether that one stands for a replacement.
 func (h *History) HasOtherWrites(tx store.Tx, workspace string, since uint64, replaced bool) (bool, error) {
 	oldest, err := oldestRetainedRevision(tx)
 	first, last := max(oldest, since+1), tx.Position().Revision
+	replaced = replaced && first == since+1
 	if err != nil || first > last {
 		return !replaced, err
 	}
