@@ -109,6 +109,7 @@ func TestInnocentPathsPass(t *testing.T) {
 		"/x/proxy/" + escapedURL(1000) + ";jsessionid=A1",
 		"/x/https%3A%2F%2Fexample.com%2FPhoto.jpg/",
 		"/x/%40Types%2Fnode/-/node-26.0.0.tgz",
+		"/x/a/%252F%2f..//%3B%2B%2f%61b",
 		"/x/tags/arn%3Aaws%3Aiam%3A%3A123%3Arole%2Faws-service-role%2FMy%40Role",
 		"/x/_api/web/GetFileByServerRelativeUrl('%2Fsites%2FShared%20Documents%2FQ1%3B%20R%26D.xlsx')/$value",
 	}

@@ -11,8 +11,9 @@ const (
 	freeSearches = 3
 	// copyPasses is the price of a pass that makes a reading.
 	copyPasses = 2
-	// minBytes is the least that a step costs.
-	minBytes = 256
+	// minBytes is the least that a step costs, and minSearchBytes the least that a search does.
+	minBytes       = 64
+	minSearchBytes = 192
 )
 
 // budget bounds the bytes that the readings of one request pass over, whether to make them or to route them.
@@ -42,7 +43,7 @@ func (r *reader) spendOnSearch() bool {
 	const minBytesPerPass = 50
 	passes := r.Query.Passes
 	r.budget.patternPasses = max(r.budget.patternPasses, passes)
-	return r.spend(passes * max(len(r.Query.Path), passes*minBytesPerPass))
+	return r.spend(max(passes*max(len(r.Query.Path), passes*minBytesPerPass), minSearchBytes))
 }
 
 // readingsOf is urlpath.Readings within the budget. The checks of one request often need those of the same path.
