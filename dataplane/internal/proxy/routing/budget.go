@@ -11,9 +11,9 @@ const (
 	freeSearches = 3
 	// copyPasses is the price of a pass that makes a reading.
 	copyPasses = 2
-	// minBytes is the least that a step costs, and minSearchBytes the least that a search does.
+	// minBytes is the least that a step costs, and for a search no path is shorter than minSearchBytes.
 	minBytes       = 64
-	minSearchBytes = 192
+	minSearchBytes = 160
 )
 
 // budget bounds the bytes that the readings of one request pass over, whether to make them or to route them.
@@ -37,13 +37,14 @@ func (r *reader) spend(bytes int) bool {
 	return !r.x.Exited()
 }
 
-// spendOnSearch is spend for the router's last search. A costly pattern counts as if the path were long, or spareBytes
-// would pay for dozens of its runs.
+// spendOnSearch is spend for the router's last search.
 func (r *reader) spendOnSearch() bool {
-	const minBytesPerPass = 50
 	passes := r.Query.Passes
 	r.budget.patternPasses = max(r.budget.patternPasses, passes)
-	return r.spend(max(passes*max(len(r.Query.Path), passes*minBytesPerPass), minSearchBytes))
+	if passes == 0 { // prefixes cost the same for any length
+		return r.spend(minSearchBytes)
+	}
+	return r.spend(passes * max(len(r.Query.Path), minSearchBytes))
 }
 
 // readingsOf is urlpath.Readings within the budget. The checks of one request often need those of the same path.
