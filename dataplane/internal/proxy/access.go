@@ -71,7 +71,9 @@ func (rc *requestContext) runWasmAccess(f *plan.Instance) {
 func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 	for i := range steps {
 		inst := rc.lineage.ConfigOf(rc.x, rc.plan, &steps[i])
-		inst = rc.keepGuard(&steps[i], inst)
+		if rc.reading != nil {
+			inst = rc.keepGuard(&steps[i], inst)
+		}
 		if steps[i].Visit != plan.OnlyVisit {
 			inst = rc.visit(&steps[i], inst)
 		}
@@ -106,10 +108,8 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		if phase == nil {
 			continue
 		}
-		// The route's own logins are recorded too, because a later plugin may change the path.
-		isRecorded := rc.verdicts.IsOpen() && (len(rc.search.Readings) > 0 || steps[i].Authenticates())
-		if isRecorded {
-			phase = rc.verdicts.Begin(rc.x, inst, phase)
+		if rc.verdicts.IsOpen() {
+			phase = rc.beginVerdict(&steps[i], inst, phase)
 		}
 		if inst.Phases.Login != nil {
 			phase = rc.lineage.BeginLogin(rc.x, inst, phase)
@@ -120,7 +120,7 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		if inst.Phases.Login != nil {
 			rc.lineage.EndLogin(rc.x, inst)
 		}
-		if isRecorded {
+		if rc.verdicts.IsBegun() {
 			rc.verdicts.End(rc.x)
 		}
 		rc.recheckAfter(inst)

@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
 	"github.com/sluice-gateway/sluice/shared/match/condition"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // guardBeforeAccess runs the guards of the request's readings before the plugins of its own route. A CORS preflight
@@ -78,7 +79,22 @@ func (rc *requestContext) runGuardsOf(reading *routing.Reading) {
 	rc.accessed = len(earlier)
 }
 
+// beginVerdict returns the access phase to run for a config. The route's own logins are recorded even without a reading,
+// because a later plugin may change the path.
+//
+// It is not inlined, like keepGuard, to keep the stacks of idle connections small.
+//
+//go:noinline
+func (rc *requestContext) beginVerdict(step *plan.Step, config *plan.Instance, access func(*pdk.Exchange) error) func(*pdk.Exchange) error {
+	if len(rc.search.Readings) == 0 && !step.Authenticates() {
+		return access
+	}
+	return rc.verdicts.Begin(rc.x, config, access)
+}
+
 // keepGuard returns the config that a step has selected. In a reading, one that is no guard must not respond, nor lift the step's base config.
+//
+//go:noinline
 func (rc *requestContext) keepGuard(step *plan.Step, config *plan.Instance) *plan.Instance {
 	if rc.reading == nil || config == nil || config.IsGuard || step.Authenticates() {
 		return config

@@ -161,23 +161,13 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 		key = x.Text.Concat("via ", f.Plain, " ", f.Secure, " ", f.Authorization, " ", strconv.FormatBool(u.call.Upgrade), " ", address)
 	}
 
-	var names plan.ServerNames
-	var client *balancer.ClientCertificate
 	settings := s.TLS
 	schemeChanged := up.Scheme != s.Entity.Scheme()
 	if schemeChanged {
 		settings = u.Plan.TLS(s, up.Scheme) // a plugin chose the scheme
 	}
 	if settings != nil {
-		names = u.serverNames(x, up, peer)
-		key = x.Text.Concat(key, " ", names.Sent, " ", names.Target, " ", names.Host, " ", strconv.Itoa(int(names.Origin)))
-		if u.balanced != nil && u.balanced.Client != nil && s.Entity.ClientCertificate == nil {
-			client = u.balanced.Client
-			key = x.Text.Concat(key, " ", client.ID)
-		}
-		if overrides := plan.TLSOverrideKey(up); overrides != "" {
-			key = x.Text.Concat(key, " ", overrides)
-		}
+		key = u.withTLSKey(x, key, up, peer)
 	}
 
 	if schemeChanged {
@@ -193,9 +183,33 @@ func (u *Call) endpointFor(x *pdk.Exchange, up *pdk.Upstream, peer balancer.Peer
 		return e
 	}
 	return s.Endpoints.Get(key, func() *transport.Endpoint {
-		settings := settings.WithClientCertificate(client).WithOverrides(up).WithNames(names)
+		names := u.serverNames(x, up, peer)
+		settings := settings.WithClientCertificate(u.upstreamCertificate()).WithOverrides(up).WithNames(names)
 		return u.newEndpoint(settings, up.Scheme, address, strings.Clone(names.Sent), http2)
 	})
+}
+
+// withTLSKey adds what sets the TLS connections of a service apart to the key of a pool. Like endpointFor, it is not inlined.
+//
+//go:noinline
+func (u *Call) withTLSKey(x *pdk.Exchange, key string, up *pdk.Upstream, peer balancer.Peer) string {
+	names := u.serverNames(x, up, peer)
+	key = x.Text.Concat(key, " ", names.Sent, " ", names.Target, " ", names.Host, " ", strconv.Itoa(int(names.Origin)))
+	if client := u.upstreamCertificate(); client != nil {
+		key = x.Text.Concat(key, " ", client.ID)
+	}
+	if overrides := plan.TLSOverrideKey(up); overrides != "" {
+		key = x.Text.Concat(key, " ", overrides)
+	}
+	return key
+}
+
+// upstreamCertificate returns the client certificate of the service's upstream, or nil if there is none or the service has its own.
+func (u *Call) upstreamCertificate() *balancer.ClientCertificate {
+	if u.balanced == nil || u.Route.Service.Entity.ClientCertificate != nil {
+		return nil
+	}
+	return u.balanced.Client
 }
 
 // serverNames returns the names that a TLS call to peer goes by.

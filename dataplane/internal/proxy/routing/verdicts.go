@@ -13,8 +13,8 @@ import (
 // Verdicts lets the guards of several routes decide on one request. The logins of each route read the client's own headers,
 // and a config that the routes share runs once per caller. It keeps its memory across Reset.
 type Verdicts struct {
-	// isOpen is set from Open until Reset, and isRewound from Rewind until Rejoin.
-	isOpen, isRewound bool
+	// isOpen is set from Open until Reset, isRewound from Rewind until Rejoin, and isBegun from Begin until End.
+	isOpen, isRewound, isBegun bool
 	// sent are the client's headers. aside are those that other routes' plugins had made of them at Rewind.
 	sent, aside headers.Snapshot
 	list        []verdict
@@ -22,14 +22,22 @@ type Verdicts struct {
 
 // verdict is the effect of a config's access phase.
 type verdict struct {
+	outcome
+
+	before, after headers.Snapshot
+}
+
+// outcome is the part of a verdict that has no memory to reuse.
+type outcome struct {
 	config *plan.Instance
 	route  *entity.Route
 	form   Form
-	// found and left are the caller before and after the phase. added is the difference, if identifies is set.
-	found, left, added pdk.Caller
-	identifies         bool
-	before, after      headers.Snapshot
+	// found and left are the caller before and after the phase.
+	found, left pdk.Caller
 }
+
+// nobody is the caller of a request that no plugin has authenticated.
+var nobody pdk.Caller
 
 // Reset prepares v for the next request.
 func (v *Verdicts) Reset() {
@@ -38,13 +46,14 @@ func (v *Verdicts) Reset() {
 	}
 	v.isOpen = false
 	v.isRewound = false
+	v.isBegun = false
 	v.sent.Reset()
 	v.aside.Reset()
 	for i := range v.list {
 		d := &v.list[i]
 		d.before.Reset()
 		d.after.Reset()
-		*d = verdict{before: d.before, after: d.after}
+		d.outcome = outcome{}
 	}
 	v.list = v.list[:0]
 }
@@ -64,7 +73,7 @@ func (v *Verdicts) Rewind(x *pdk.Exchange) {
 	v.isRewound = true
 	v.aside.Take(x)
 	v.sent.Restore(x)
-	x.SetCaller(&pdk.Caller{})
+	x.SetCaller(&nobody)
 	x.MarkCallerUnknown() // a cache does not know what the other routes' guards have decided by
 }
 
@@ -91,10 +100,8 @@ func (v *Verdicts) Rejoin(x *pdk.Exchange) {
 //
 //go:noinline
 func (v *Verdicts) Begin(x *pdk.Exchange, config *plan.Instance, access func(*pdk.Exchange) error) func(*pdk.Exchange) error {
-	isNobody := x.IsCaller(&pdk.Caller{})
 	for i := range v.list {
-		// A login that named the caller itself, and did not yield to another, needs no earlier caller.
-		if d := &v.list[i]; d.answers(x, config) && (x.IsCaller(&d.found) || (isNobody && d.identifies)) {
+		if d := &v.list[i]; d.answers(x, config) && d.fitsCaller(x) {
 			access = d.repeat
 			break
 		}
@@ -107,8 +114,12 @@ func (v *Verdicts) Begin(x *pdk.Exchange, config *plan.Instance, access func(*pd
 	d.form = Form{x.Request.Method, x.Request.Path}
 	d.found = x.Caller()
 	d.before.Take(x)
+	v.isBegun = true
 	return access
 }
+
+// IsBegun reports whether End is due.
+func (v *Verdicts) IsBegun() bool { return v.isBegun }
 
 // End follows the access phase of the config that Begin got.
 //
@@ -116,14 +127,14 @@ func (v *Verdicts) Begin(x *pdk.Exchange, config *plan.Instance, access func(*pd
 func (v *Verdicts) End(x *pdk.Exchange) {
 	d := &v.list[len(v.list)-1]
 	d.left = x.Caller()
-	d.added, d.identifies = x.CallerSince(&d.found)
 	d.after.Take(x)
+	v.isBegun = false
 }
 
 // Predict stands for Begin and End in a request that runs no plugins, and so has one caller. It reports whether the config would run.
 func (v *Verdicts) Predict(x *pdk.Exchange, config *plan.Instance) (runs bool) {
 	runs = !slices.ContainsFunc(v.list, func(d verdict) bool { return d.answers(x, config) })
-	v.list = append(v.list, verdict{config: config, route: x.Route, form: Form{x.Request.Method, x.Request.Path}})
+	v.list = append(v.list, verdict{outcome: outcome{config: config, route: x.Route, form: Form{x.Request.Method, x.Request.Path}}})
 	return runs
 }
 
@@ -141,12 +152,31 @@ func (d *verdict) answers(x *pdk.Exchange, config *plan.Instance) bool {
 	return config.IsLimiter() || (d.form.Method == x.Request.Method && strings.EqualFold(d.form.Path, x.Request.Path))
 }
 
+// fitsCaller reports whether the verdict holds for the request's caller. A login that named the caller itself, and did not
+// yield to another, needs no earlier caller.
+func (d *verdict) fitsCaller(x *pdk.Exchange) bool {
+	if x.IsCaller(&d.found) {
+		return true
+	}
+	_, identifies := d.addedCaller(x)
+	return identifies && x.IsCaller(&nobody)
+}
+
+// addedCaller is what pdk.Exchange.CallerSince returned after the phase.
+func (d *verdict) addedCaller(x *pdk.Exchange) (added pdk.Caller, identifies bool) {
+	current := x.Caller()
+	defer x.SetCaller(&current)
+	x.SetCaller(&d.left)
+	return x.CallerSince(&d.found)
+}
+
 func (d *verdict) repeat(x *pdk.Exchange) error {
 	x.Note("not run again: it has admitted this request for another route")
 	if x.IsCaller(&d.found) {
 		x.SetCaller(&d.left)
 	} else {
-		x.AdoptCaller(&d.added)
+		added, _ := d.addedCaller(x)
+		x.AdoptCaller(&added)
 	}
 	x.MarkCallerUnknown()
 	headers.Merge(x, &d.before, &d.after)
