@@ -123,6 +123,16 @@ func TestInnocentPathsPass(t *testing.T) {
 	}
 }
 
+// Another host's guard takes every path of the backend, so each reading is searched for.
+func TestPatternsOfOtherRoutesSpareLongPaths(t *testing.T) {
+	g := newGateway(t, nil)
+	g.serveTwoRoutes(t, twoRoutes{guarded: `"paths":["~/(en|de)/admin","~/.*/private/.*"]`, more: []string{
+		`routes 5 "hosts":["staff.test"],"service":1`, `plugins 5 "name":"basic-auth","route":5`,
+	}})
+	long := "/plain/" + escapedURL(3000)
+	g.wantStatuses(byStatus{200: {long, "HEAD " + long}, 401: {"/a%2FPrivate%2F" + escapedURL(200)}})
+}
+
 // Each reading is a copy of the path, so the bytes that a request allocates show its work.
 func TestTheWorkOfAPathIsBounded(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))

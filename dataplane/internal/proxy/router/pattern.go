@@ -3,6 +3,7 @@ package router
 import (
 	"sync/atomic"
 
+	"github.com/sluice-gateway/sluice/shared/match/literal"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -14,6 +15,8 @@ type pathRegex struct {
 	names  []string
 	simple *simpleRegex
 	engine atomic.Pointer[schema.Regex]
+	// screen is built for the first Request that IsReading.
+	screen atomic.Pointer[literal.Filter[string]]
 }
 
 func newPathRegex(source string) (*pathRegex, error) {
@@ -47,8 +50,21 @@ func (p *pathRegex) match(q *Request) (bool, error) {
 			return ok, nil
 		}
 	}
+	if q.IsReading && !p.mayMatch(q.Path) {
+		return false, nil
+	}
 	q.Passes = enginePasses
 	return p.regex().Test(q.Path, &q.budget)
+}
+
+// mayMatch reports whether a path has the text that every match has, as "/admin" in "~/(en|de)/admin".
+func (p *pathRegex) mayMatch(path string) bool {
+	screen := p.screen.Load()
+	if screen == nil {
+		screen = new(literal.NewTextFilter([]string{p.source}, literal.Required))
+		p.screen.Store(screen)
+	}
+	return screen.ContainsFunc(path, func(string) bool { return true })
 }
 
 // find returns the offsets of the match and its groups, like regexp.FindStringSubmatchIndex. It reuses

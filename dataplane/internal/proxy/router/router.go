@@ -43,6 +43,8 @@ type Request struct {
 	Steps int
 	// Passes is for such a caller too. It estimates the cost of the costliest pattern or expression that they tried, in passes over the path.
 	Passes int
+	// IsReading marks the searches of such a caller. They skip a pattern whose literal text the path lacks.
+	IsReading bool
 
 	// budget limits the regex backtracking of one search.
 	// undecided is the last entry in the search whose regex reached the step limit.

@@ -2,7 +2,7 @@ package routing
 
 import "github.com/sluice-gateway/sluice/shared/base/urlpath"
 
-// The readings of a request may pass over its path maxPasses times, and over spareBytes more. The numbers keep any path below
+// The readings of a request may pass over its path maxPasses times, and over spareBytes more. The numbers keep a path within about
 // 15 times the cost of a plain one; see BenchmarkSpellings.
 const (
 	maxPasses  = 64

@@ -119,6 +119,7 @@ func (r *reader) routeReadings() {
 		r.refuseAmbiguous()
 		return
 	}
+	r.Query.IsReading = true
 	paths := r.appendPaths(make([]string, 0, 2))
 	forwarded := r.appendForwarded(make([]string, 0, 2), paths)
 
@@ -135,6 +136,7 @@ func (r *reader) routeReadings() {
 		}
 	}
 
+	r.Query.IsReading = false
 	r.Query.Method = sent.Method
 	r.Query.Path = sent.Path
 	r.scratch.exact.Reset()
