@@ -57,7 +57,7 @@ func (c *ControlPlane) lockPrefix(context.Context) error {
 
 // dropSecondStore migrates a prefix in which release 0.12.0 has loaded a startup file.
 func (c *ControlPlane) dropSecondStore(context.Context) error {
-	c.o.hasOnlyDocuments = c.o.hasOnlyDocuments || state.RanFromFile(c.s)
+	c.o.ranFromFile = c.o.ranFromFile || state.RanFromFile(c.s)
 	unused, err := state.DropSecondStore(c.s)
 	if unused != "" {
 		c.log.Warn(`the prefix had two stores, and the one that was used last stays in use; delete the other, or return to it with "restore"`, "other", unused)

@@ -67,7 +67,7 @@ func rehearse(ctx context.Context, o Options, inspect func(*ControlPlane) error)
 		errorLog.Close()
 
 		o.Settings = s
-		o.hasOnlyDocuments = state.RanFromFile(c.s)
+		o.ranFromFile = state.RanFromFile(c.s)
 		plane, err := New(ctx, o)
 		if err != nil {
 			return err

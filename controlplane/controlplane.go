@@ -31,9 +31,8 @@ type Options struct {
 	// Logger receives the control plane's logs; nil discards them.
 	Logger hclog.Logger
 
-	// hasOnlyDocuments means that nothing else can have written to the store since the startup file was loaded. At the start, that is
-	// state.RanFromFile, which a check passes on to its copy of the store. Afterwards, it holds for a store that is not shared.
-	hasOnlyDocuments bool
+	// ranFromFile is state.RanFromFile until the startup file is loaded. A check passes it on to its copy of the store.
+	ranFromFile bool
 }
 
 // New opens the store and the listeners. Its errors name the invalid setting. The caller must call

@@ -80,7 +80,7 @@ func (c *ControlPlane) loadConfiguration(ctx context.Context) error {
 	if err := c.loadDeclarativeConfig(ctx, openStartupFile); err != nil {
 		return err
 	}
-	c.o.hasOnlyDocuments = !state.Shared(c.s)
+	c.o.ranFromFile = false
 
 	if !c.s.Bool("cluster_allow_unsupported") { // only now, so that an old node cannot fail the start
 		c.skew.Groups = c.nodes.Lacking

@@ -29,6 +29,8 @@ type startupFileState struct {
 	reloadFailed atomic.Bool
 	// firstVersion is the filewatch.Version before the first load, if the file is watched.
 	firstVersion string
+	// ownWorkspaces is the set of the IDs of the workspaces that the file has replaced in a store which nothing else can write to.
+	ownWorkspaces sync.Map
 }
 
 type fileOpener func(context.Context, state.StartupFile) (*declarative.Input, error)

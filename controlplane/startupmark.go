@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
+	"github.com/sluice-gateway/sluice/controlplane/internal/state"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
 
@@ -39,7 +40,8 @@ func (c *ControlPlane) acceptDocument(ctx context.Context, tx store.WriteTx, loa
 	isStartupFile := bulk.IsStartupFile(ctx)
 
 	hasOtherWrites := false
-	if !c.o.hasOnlyDocuments {
+	_, isOwn := c.startup.ownWorkspaces.Load(loaded.Workspace)
+	if !isOwn && !c.o.ranFromFile {
 		hasOtherWrites, err = c.revisions.HasOtherWrites(tx, loaded.Workspace, since, marked)
 		if err != nil {
 			return fmt.Errorf("read the history: %w", err)
@@ -51,7 +53,12 @@ func (c *ControlPlane) acceptDocument(ctx context.Context, tx store.WriteTx, loa
 		return nil
 	case hasOtherWrites && loaded.Deleted > 0 && c.s.ImpliesNoDatabase():
 		return errOtherWrites
-	case !hasOtherWrites && marked && !changes: // a restart must work on a full disk
+	}
+
+	if isStartupFile && !state.Shared(c.s) {
+		c.startup.ownWorkspaces.Store(loaded.Workspace, true)
+	}
+	if marked && !hasOtherWrites && !changes { // a restart must work on a full disk
 		return nil
 	}
 

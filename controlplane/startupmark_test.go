@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -245,7 +247,18 @@ func TestMarkCoversOneWorkspace(t *testing.T) {
 	p.call(`POST /consumers {"username":"ann"}`, false, 201)
 	p.stop()
 
-	openTestPlane(t, prefix, fileFlag(`{"_format_version":"3.0","_workspace":"team","consumers":[{"username":"bob"}]}`)).stop()
+	file := filepath.Join(t.TempDir(), "gateway.json")
+	save := func(document string) {
+		if err := os.WriteFile(file, []byte(document), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	save(`{"_format_version":"3.0","_workspace":"team","consumers":[{"username":"bob"}]}`)
+	p = openTestPlane(t, prefix, "--declarative_config="+file)
+	save(consumersDocument(""))
+	wantRefusal(t, p.Reload(t.Context()), "(consumers: 1)")
+	p.stop()
+
 	wantRefusal(t, checkAndStart(t, prefix, fileFlag(consumersDocument(""))), "(consumers: 1)")
 }
 
