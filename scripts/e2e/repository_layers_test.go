@@ -212,8 +212,7 @@ func TestImportLayers(t *testing.T) {
 			},
 			{"dataplane/internal/proxy/plan"},
 			{
-				"dataplane/internal/proxy/router", "dataplane/internal/proxy/routefilter",
-				"dataplane/internal/upstream/balancer", "dataplane/internal/proxy/pluginhost",
+				"dataplane/internal/proxy/routefilter", "dataplane/internal/upstream/balancer", "dataplane/internal/proxy/pluginhost",
 			},
 			{
 				"dataplane/internal/upstream/transport", "dataplane/internal/configsync/diskcache",
@@ -221,7 +220,7 @@ func TestImportLayers(t *testing.T) {
 			},
 			{"dataplane/internal/configsync/controldial", "dataplane/internal/configsync/missing"},
 			{
-				"dataplane/internal/configsync/config", "dataplane/internal/wire/h2", "dataplane/internal/proxy/cow",
+				"dataplane/internal/configsync/config", "dataplane/internal/wire/h2",
 				"dataplane/internal/metering/counters", "dataplane/internal/proxy/requestlog", "dataplane/internal/metering/usage",
 			},
 			{"dataplane/internal/wire/message"},
@@ -232,7 +231,7 @@ func TestImportLayers(t *testing.T) {
 			},
 		},
 		{
-			{"shared/plugins"},
+			{"shared/plugins", "shared/match/chain"},
 			{"shared/plugins/internal/llm", "shared/runtimes/luaplugin", "shared/plugins/pluginset"},
 			{"shared/pdk/pdktest", "shared/process/procmetrics", "shared/plugins/internal/sse"},
 			{"shared/runtimes/lua/kit"},

@@ -10,10 +10,10 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/forward"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/loop"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
 	"github.com/sluice-gateway/sluice/dataplane/internal/wire/clock"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 

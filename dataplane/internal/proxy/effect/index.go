@@ -9,10 +9,10 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/explain"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routefilter"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 

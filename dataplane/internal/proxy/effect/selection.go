@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // indexTimeLimit bounds a preview's work on the index. Past it, the preview tries every route.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/headers"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 

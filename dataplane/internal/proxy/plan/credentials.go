@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )

@@ -3,9 +3,9 @@ package plan
 import (
 	"iter"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // RouteIDs yields the ids of the routes of all workspaces, including those that are not served.

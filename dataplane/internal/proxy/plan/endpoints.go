@@ -4,8 +4,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 )
 
 // maxEndpoints is the size at which an EndpointCache is reset. It needs a bound because with

@@ -3,7 +3,7 @@ package plan
 import (
 	"time"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 )
 
 const (

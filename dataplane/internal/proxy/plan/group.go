@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 )
 
 // group holds the entities that refer to the same parent, sorted by id. A small group is a slice. A

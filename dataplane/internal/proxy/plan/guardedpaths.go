@@ -3,10 +3,10 @@ package plan
 import (
 	"hash/maphash"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/literal"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // guardedPaths indexes the routes that have any guard, also a global one, by the address of their backend and by their

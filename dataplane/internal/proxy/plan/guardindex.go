@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // guardIndex describes the guarded routes: those with a guard that is not global.

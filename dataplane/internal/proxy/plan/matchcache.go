@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // matchCache caches the routes of recently requested hosts and paths. With many routes, a router lookup

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // nearestTimeLimit bounds a search for the nearest routes. It is checked after every 256 routes.

@@ -17,14 +17,14 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/counters"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/fairshare"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/base/percpu"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 )
 

@@ -3,9 +3,9 @@ package plan
 import (
 	"slices"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 	"github.com/sluice-gateway/sluice/shared/match/routesize"
 )
 

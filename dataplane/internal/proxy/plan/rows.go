@@ -1,6 +1,6 @@
 package plan
 
-import "github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
+import "github.com/sluice-gateway/sluice/shared/base/cow"
 
 // rows holds the entities of a table by id. It is immutable.
 type rows struct {

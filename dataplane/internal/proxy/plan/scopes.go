@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // Stream routes and plugins stay separate from HTTP ones, even when an update changes their protocols

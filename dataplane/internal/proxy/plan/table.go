@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 )
 
 // table holds the entities of one kind. It is immutable.

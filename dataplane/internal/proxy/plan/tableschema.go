@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )

@@ -2,8 +2,8 @@ package plan
 
 import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/entity"
 )
 

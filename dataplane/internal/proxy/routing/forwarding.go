@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // forwarding says how the client's path becomes the backend's: added takes the place of removed. Neither has a final

@@ -7,9 +7,9 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/requestlog"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/base/backtrack"
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"uuid"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/base/uuids"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // precedence is the rank of a route and path group, larger first, with one field per documented rule

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 func TestTieBreakInEveryFlavor(t *testing.T) {

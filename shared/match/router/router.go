@@ -27,8 +27,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/cow"
 	"github.com/sluice-gateway/sluice/shared/base/backtrack"
+	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 )

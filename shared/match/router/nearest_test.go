@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/router"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 func nearest(table *router.Table, q *router.Request) []router.NearMiss {
