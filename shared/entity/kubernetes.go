@@ -10,6 +10,8 @@ const (
 	ControllerTag = "managed-by-sluice-controller"
 	// NamespaceTagPrefix starts the tag that names the namespace of such an entity's source object.
 	NamespaceTagPrefix = "k8s-namespace:"
+	// PlaceholderTag is on the request-termination that the controller gives to a route without a backend.
+	PlaceholderTag = "sluice-placeholder"
 	// IngressNginxBackend is the name that ingress-nginx expects in a backend's certificate by default.
 	IngressNginxBackend = "upstream_balancer"
 )

@@ -14,8 +14,8 @@ type Ordering struct {
 	After  map[string][]string `json:"after"`
 }
 
-// allPlugins in Ordering.Before makes a plugin run first, after only its own dependencies.
-const allPlugins = "*"
+// AllPlugins in Ordering.Before makes a plugin run first, after only its own dependencies.
+const AllPlugins = "*"
 
 // OrderedPhase is the only phase that an Ordering can change, as in Kong. The other phases run in
 // priority order.
@@ -33,7 +33,7 @@ func orderingField(lookup func(name string) (*schema.Schema, bool)) schema.Field
 	}}
 
 	nameOrAll := schema.Field{Type: schema.String, Check: func(v any) error {
-		if v == allPlugins {
+		if v == AllPlugins {
 			return nil
 		}
 		return name.Check(v)
@@ -92,7 +92,7 @@ func Order(names []string, orderingOf func(i int) *Ordering) (order []int, cycle
 			continue
 		}
 
-		if slices.Contains(o.Before[OrderedPhase], allPlugins) {
+		if slices.Contains(o.Before[OrderedPhase], AllPlugins) {
 			first = append(first, i)
 		}
 		for _, later := range o.Before[OrderedPhase] {

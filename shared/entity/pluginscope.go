@@ -19,6 +19,9 @@ func PluginScopeOf(plugin schema.Object) PluginScope {
 	return PluginScope{Service: id("service"), Route: id("route"), ConsumerGroup: id("consumer_group"), Consumer: id("consumer")}
 }
 
+// IsPerConsumer reports whether the scope names a consumer or a group.
+func (s PluginScope) IsPerConsumer() bool { return s.Consumer != "" || s.ConsumerGroup != "" }
+
 // Precedence orders the configs of one plugin that apply to a request: the highest runs. As in Kong, a scope with
 // more entities wins. Among scopes with as many, a consumer counts most, then a group, then a route.
 func (s PluginScope) Precedence() (precedence int) {

@@ -141,6 +141,11 @@ type Exchange struct {
 	// For bundled plugins.
 	Cache Cache
 
+	// Serve is set by an access phase that takes the request, and runs as that plugin's phase Serve. It must exit.
+	// Until then, the host skips the plugins that only prepare the upstream call.
+	// For bundled plugins.
+	Serve func(x *Exchange) error
+
 	// Meter counts the request's calls to language models; see llm.SetMeter.
 	// For bundled plugins.
 	Meter any

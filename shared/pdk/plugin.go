@@ -19,7 +19,7 @@ type Plugin struct {
 	// Version is the plugin's version. The default is the gateway's API level.
 	Version string
 	// Priority determines the order of plugins: higher priorities run first, and equal ones run in
-	// reverse alphabetical order.
+	// reverse alphabetical order. Some bundled guards run earlier; see docs/extend/plugins.md.
 	Priority int
 	// Role decides whether requests are denied or served while a config of the plugin cannot be built.
 	Role Role
@@ -132,6 +132,9 @@ type Phases struct {
 	Rewrite func(x *Exchange) error
 	// Access runs after routing and before the upstream is called.
 	Access func(x *Exchange) error
+	// Serve runs after the access phases of all plugins, and before the caches. A plugin that responds in place of
+	// the upstream does so here, so that every guard has decided. If it does not exit, the request continues.
+	Serve func(x *Exchange) error
 	// Postponed runs at the position of a cache whose Access has to wait; see Plugin.Caches. It lets the cache note
 	// what later plugins may remove from the request, and must not change it.
 	// For bundled plugins.
@@ -170,6 +173,10 @@ type Phases struct {
 	ClientCertificate *CertificateRequest
 	// Login, if not nil, applies the authentication that Access made for a request to that request's subrequests.
 	Login *Login
+	// Vouches names the request headers with which the config tells the backend about the caller. Clients cannot send them
+	// to that backend through its other routes.
+	// For bundled plugins.
+	Vouches []string
 }
 
 // CertificateRequest describes how a TLS handshake requests a client certificate.

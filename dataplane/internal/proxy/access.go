@@ -5,6 +5,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/redact"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/revocation"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/subrequest"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -37,7 +38,18 @@ func (rc *requestContext) runAccessPhase() {
 	if f := rc.route.Chain.Filters; f != nil && !rc.stream && !rc.x.Exited() && rc.x.Service != nil {
 		rc.runWasmAccess(f)
 	}
+	rc.endAccess()
+	if rc.traced {
+		rc.listRespondersLast(rc.route.Chain, rc.observer.MoveLast)
+	}
+}
+
+// endAccess runs what waits for the route's guards: those of other readings, the phase Serve, and the caches.
+func (rc *requestContext) endAccess() {
 	rc.guardAfterAccess()
+	if len(rc.responders) > 0 {
+		rc.runServePhase()
+	}
 	if rc.lookup.HasCaches() {
 		rc.runCaches()
 	}
@@ -65,7 +77,9 @@ func (rc *requestContext) runWasmAccess(f *plan.Instance) {
 	rc.selectPlugin(f)
 	copy(rc.plugins[1:], rc.plugins)
 	rc.plugins[0] = f // Wasm filters are closest to the service, so they see the response first
-	rc.runAccess(f, f.Phases.Access)
+	if rc.taker == nil || !rc.skipsForTaker(f) {
+		rc.runAccess(f, f.Phases.Access)
+	}
 }
 
 func (rc *requestContext) runAccessSteps(steps []plan.Step) {
@@ -74,7 +88,7 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		if rc.reading != nil {
 			inst = rc.keepGuard(&steps[i], inst)
 		}
-		if steps[i].Visit != plan.OnlyVisit {
+		if steps[i].Visit != chain.MainVisit {
 			inst = rc.visit(&steps[i], inst)
 		}
 		if inst == nil || (inst.WebSocketOnly && !rc.route.WebSocket) {
@@ -88,24 +102,24 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		}
 
 		if rc.lookup.IsWaiting() && rc.reading == nil && !rc.cachesMustWait(steps[i:]) {
-			rc.guardAfterAccess()
-			rc.runCaches()
+			rc.endAccess()
 		}
 
 		rc.selectPlugin(inst)
-		if inst.Phases.Rewrite != nil && steps[i].Visit != plan.LateVisit {
+		if inst.Phases.Rewrite != nil && steps[i].Visit != chain.LateVisit {
 			inst.InheritSlots(rc.x)
 		}
 		phase := rc.accessPhaseOf(inst)
 		if rc.traced {
-			rc.observer.Select(rc.x, inst, phase != nil)
+			rc.observer.Select(rc.x, inst, phase != nil || inst.Phases.Serve != nil)
 		}
-		if rc.x.Exited() {
+		if rc.x.Exited() || (rc.taker != nil && rc.passOver(inst)) {
 			continue
 		}
 
 		rc.accessed = len(rc.plugins)
 		if phase == nil {
+			rc.scheduleResponse(&steps[i], inst)
 			continue
 		}
 		if rc.verdicts.IsOpen() {
@@ -124,6 +138,7 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 			rc.verdicts.End(rc.x)
 		}
 		rc.recheckAfter(inst)
+		rc.scheduleResponse(&steps[i], inst)
 	}
 }
 

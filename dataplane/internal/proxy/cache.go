@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/forward"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/transport"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -26,7 +27,7 @@ func (rc *requestContext) cachesMustWait(remaining []plan.Step) bool {
 	for n := range remaining {
 		step := &remaining[n]
 		config := rc.lineage.ConfigOf(rc.x, rc.plan, step)
-		alreadyVisited := step.Visit == plan.LateVisit && config == rc.early.Of(step)
+		alreadyVisited := step.Visit == chain.LateVisit && config == rc.early.Of(step)
 		if !alreadyVisited && rc.lookup.MustWaitFor(config) {
 			return true
 		}

@@ -32,7 +32,7 @@ func (rc *requestContext) evalCondition(i *plan.Instance) bool {
 	case err == nil:
 	case i.IsLogOnly():
 		rc.p.log.Warn("condition of a log-only plugin failed", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "error", redact.Failure(rc.x, err, i))
-	case rc.isRejected():
+	case rc.isRejected(), rc.needsNoVerdict(i):
 		// An unauthenticated request has no consumer, so a condition that refers to one fails. That
 		// must not turn the 401 into a 500.
 		rc.p.log.Debug("plugin condition failed on a refused request", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "error", redact.Failure(rc.x, err, i))

@@ -36,6 +36,8 @@ type requestContext struct {
 	reading *routing.Reading
 	// verdicts are those of the guards that have run, if the request may have readings.
 	verdicts routing.Verdicts
+	// responders wait for the phase Serve.
+	responders []responder
 	// early holds the configs that dynamic ordering has run ahead of their priority.
 	early plan.EarlyChoices
 	// authFailures are the reasons why the request is anonymous.
@@ -66,6 +68,8 @@ type requestState struct {
 	rules *plan.Rules
 	// afterAccess is nil unless a plugin has called AfterAccess.
 	afterAccess func() func()
+	// taker is the config that has taken the request, or nil; see pdk.Exchange.Serve.
+	taker *plan.Instance
 	// reroute is nil unless a plugin has handed the request to another route.
 	reroute *reroute
 	// access is nil unless the request is authenticated.
@@ -223,6 +227,8 @@ func (p *Proxy) endRequest(rc *requestContext) {
 	rc.lineage.Reset()
 	clear(rc.plugins)
 	rc.plugins = rc.plugins[:0]
+	clear(rc.responders)
+	rc.responders = rc.responders[:0]
 	rc.early.Reset()
 	rc.search.Reset()
 	rc.verdicts.Reset()

@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/headers"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/match/condition"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -41,10 +42,10 @@ func (p *Proxy) explain(in *plan.Plan, q *explain.Request, withNearest bool) (*e
 
 	out := explain.New(x, in, rc.search.Listener)
 	rc.explanation = out
-	chain := &rc.plan.Global
+	plugins := &rc.plan.Global
 	rc.stream = q.IsStream()
 	if rc.stream {
-		chain = &rc.plan.GlobalStreams
+		plugins = &rc.plan.GlobalStreams
 		out.Matched = rc.matchStreamRoute()
 	} else {
 		out.Matched = p.matchRoute(rc, x)
@@ -61,9 +62,9 @@ func (p *Proxy) explain(in *plan.Plan, q *explain.Request, withNearest bool) (*e
 	var limitErr error
 	if out.Matched && !x.Exited() {
 		limitErr = rc.explainReadings(*routed, out)
-		chain = rc.route.Chain
+		plugins = rc.route.Chain
 	}
-	limitErr = cmp.Or(limitErr, rc.explainPlugins(chain, routed, out))
+	limitErr = cmp.Or(limitErr, rc.explainPlugins(plugins, routed, out))
 	if rc.isRejected() {
 		limitErr = nil
 	}
@@ -84,7 +85,7 @@ func (rc *requestContext) explainReadings(routed explain.Routed, out *explain.Ex
 // explainPlugins adds the plugins of a chain to out. It returns an error only if a plugin's condition
 // exceeded an evaluation limit or lacks country data. Other condition errors may not occur in a real request, where earlier
 // plugins have run. As in such a request, the consumer is unknown until a plugin has authenticated it.
-func (rc *requestContext) explainPlugins(chain *plan.Chain, routed *explain.Routed, out *explain.Explanation) (limitErr error) {
+func (rc *requestContext) explainPlugins(plugins *plan.Chain, routed *explain.Routed, out *explain.Explanation) (limitErr error) {
 	x := rc.x
 	hasRoute := out.Matched && !x.Exited()
 	webSocket := hasRoute && rc.route.WebSocket
@@ -94,35 +95,40 @@ func (rc *requestContext) explainPlugins(chain *plan.Chain, routed *explain.Rout
 		x.Consumer = consumer
 		x.ConsumerGroups = groups
 	}()
-	login := chain.FirstLogin()
+	login := plugins.FirstLogin()
 
-	for i := range chain.Steps {
+	var termination *plan.Instance // which may have several steps
+	for i := range plugins.Steps {
+		step := &plugins.Steps[i]
 		x.Consumer = nil
 		x.ConsumerGroups = nil
-		if hasRoute && i > login && !chain.Steps[i].BeforeLogin {
+		if hasRoute && i > login && (!step.BeforeLogin || step.Visit == chain.StageVisit) {
 			x.Consumer = consumer
 			x.ConsumerGroups = groups
 		}
-		inst := chain.Steps[i].For(rc.plan, x.Consumer, x.ConsumerGroups)
-		inst = rc.keepGuard(&chain.Steps[i], inst)
-		if chain.Steps[i].Visit != plan.OnlyVisit {
-			inst = rc.visit(&chain.Steps[i], inst)
+		inst := step.For(rc.plan, x.Consumer, x.ConsumerGroups)
+		inst = rc.keepGuard(step, inst)
+		if step.Visit != chain.MainVisit {
+			inst = rc.visit(step, inst)
 		}
-		if inst == nil || (inst.WebSocketOnly && !webSocket) {
+		if inst == nil || inst == termination || (inst.WebSocketOnly && !webSocket) {
 			continue
+		}
+		if inst.Plugin.Traits.EndsRequests {
+			termination = inst
 		}
 		if inst.Condition == nil && len(rc.search.Readings) > 0 && !rc.verdicts.Predict(x, inst) {
 			continue
 		}
 
-		step := out.AddPlugin(routed, inst)
+		listed := out.AddPlugin(routed, inst)
 		runs := true
 		if inst.Condition != nil {
 			var err error
 			if runs, err = inst.Condition.Eval(&rc.search.Query.Request, rc); err == nil {
-				step.ConditionMet = &runs
+				listed.ConditionMet = &runs
 			} else {
-				step.ConditionError = err.Error()
+				listed.ConditionError = err.Error()
 			}
 			undecided := errors.Is(err, condition.ErrLimit) || errors.Is(err, pdk.ErrNoCountryData)
 			if limitErr == nil && !inst.IsLogOnly() && undecided {
@@ -135,5 +141,7 @@ func (rc *requestContext) explainPlugins(chain *plan.Chain, routed *explain.Rout
 			rc.accessed = len(rc.plugins)
 		}
 	}
+
+	rc.listRespondersLast(plugins, out.MovePluginLast)
 	return limitErr
 }

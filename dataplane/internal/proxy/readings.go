@@ -20,7 +20,7 @@ func (rc *requestContext) guardBeforeAccess() {
 		return
 	}
 	rc.runReadingGuards()
-	if !x.Exited() && rc.route.Chain.HasLogin() {
+	if !x.Exited() && rc.taker == nil && rc.route.Chain.HasLogin() {
 		rc.verdicts.Rewind(x)
 	}
 }
@@ -47,7 +47,7 @@ func (rc *requestContext) runReadingGuards() {
 	s := &rc.search
 	for ; s.Decided < len(s.Readings) && !x.Exited(); s.Decided++ {
 		reading := &s.Readings[s.Decided]
-		if reading.Route.Chain.HasLogin() {
+		if rc.taker == nil && reading.Route.Chain.HasLogin() {
 			rc.verdicts.Rewind(x)
 		}
 		rc.runGuardsOf(reading)

@@ -4,18 +4,19 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 )
 
 // visit returns the config to select at one of several steps of a plugin, or nil.
-// config is the one that applies to the request's consumer. See plan.Visit.
+// config is the one that applies to the request's consumer. See chain.Visit.
 //
 //go:noinline
 func (rc *requestContext) visit(step *plan.Step, config *plan.Instance) *plan.Instance {
-	if step.Visit == plan.EarlyVisit {
+	if step.Visit == chain.EarlyVisit {
 		return rc.early.Choose(rc.x, step, config)
 	}
-	if step.Visit == plan.RefusalVisit {
-		if config == step.Base && !step.RunsBase {
+	if step.Visit == chain.StageVisit {
+		if config == nil || !step.Runs(config.Stage) || rc.keepsItsPlace(step, config) {
 			return nil
 		}
 		return config
@@ -30,6 +31,13 @@ func (rc *requestContext) visit(step *plan.Step, config *plan.Instance) *plan.In
 		return nil // a second login has replaced a consumer whose own config has already run
 	}
 	return config
+}
+
+// keepsItsPlace reports whether a termination waits for its own priority, although its stage is Refusal. The anonymous
+// consumer's does, so that limits count the guessing of keys. So does any while custom code may still identify a caller whom it spares.
+func (rc *requestContext) keepsItsPlace(step *plan.Step, config *plan.Instance) bool {
+	isUnidentified := step.BeforeLogin && rc.x.Consumer == nil
+	return step.Stage == chain.Refusal && (isUnidentified || rc.refusesAnonymous(config))
 }
 
 // deselectUnlessStarted drops a config that has not seen the request: one without an access phase, or a cache that
@@ -48,6 +56,7 @@ func (rc *requestContext) deselectUnlessStarted(i *plan.Instance) {
 		return
 	}
 
+	rc.responders = slices.DeleteFunc(rc.responders, func(r responder) bool { return r.config == i })
 	rc.plugins = slices.Delete(rc.plugins, at, at+1)
 	if at < rc.accessed {
 		rc.accessed--

@@ -87,8 +87,14 @@ type Plugin struct {
 	ChecksSignature bool
 	// EndsRequests means that the plugin responds to every request that it runs on.
 	EndsRequests bool
-	// Serves means that the access phase may respond in place of the upstream, or send the request to a backend or a model.
-	Serves bool
+	// Stage, if not nil, returns the stage that a config asks for. The config may be nil.
+	Stage func(config json.RawMessage) Stage
+	// CallsServer means that the access phase calls a server, although the plugin is no guard.
+	CallsServer bool
+	// GuardsEndpoints means that the plugin also decides on a login's own endpoints, such as the one that issues tokens.
+	GuardsEndpoints bool
+	// AnswersPreflights means that the plugin can respond to a CORS preflight.
+	AnswersPreflights bool
 	// RedirectsClient means that the plugin responds to every request that it runs on with a redirect.
 	RedirectsClient bool
 	// Job is what a plugin that refuses requests has in common with those that can take its place.
@@ -118,6 +124,14 @@ type Plugin struct {
 	// Audit logs weaknesses of the plugin's stored entities when a control plane starts. It gets the ID and
 	// body of each entity, which are valid only until the next iteration.
 	Audit func(log hclog.Logger, stored iter.Seq2[string, []byte])
+}
+
+// AreDeclared reports whether these are the traits of a bundled plugin.
+func (p *Plugin) AreDeclared() bool { return p.SendsSecrets != 0 }
+
+// InStage returns [Plugin.Stage] for a plugin whose configs all ask for one stage.
+func InStage(stage Stage) func(json.RawMessage) Stage {
+	return func(json.RawMessage) Stage { return stage }
 }
 
 // NodeFile describes a file that a plugin's config names.

@@ -22,15 +22,17 @@ func (p *Plugin) Allocations(prepare func(x *pdk.Exchange)) float64 {
 		x.Upstream.RawQuery = x.Request.RawQuery
 		x.Upstream.HasQuery = x.Request.HasQuery
 
-		if p.Phases.Access != nil {
-			if err := p.Phases.Access(x); err != nil {
+		run := func(phase func(*pdk.Exchange) error) {
+			if phase == nil {
+				return
+			}
+			if err := phase(x); err != nil {
 				p.t.Fatal(err)
 			}
 		}
-		if p.Phases.HeaderFilter != nil {
-			if err := p.Phases.HeaderFilter(x); err != nil {
-				p.t.Fatal(err)
-			}
-		}
+		run(p.Phases.Access)
+		run(x.Serve)
+		run(p.Phases.Serve)
+		run(p.Phases.HeaderFilter)
 	})
 }

@@ -208,6 +208,8 @@ func Run(t testing.TB, x *pdk.Exchange, chain []*Plugin, upstream func(x *pdk.Ex
 	for _, phase := range []func(p *Plugin) func(*pdk.Exchange) error{
 		func(p *Plugin) func(*pdk.Exchange) error { return p.Phases.Rewrite },
 		func(p *Plugin) func(*pdk.Exchange) error { return p.Phases.Access },
+		func(*Plugin) func(*pdk.Exchange) error { return x.Serve },
+		func(p *Plugin) func(*pdk.Exchange) error { return p.Phases.Serve },
 	} {
 		for _, p := range chain {
 			if fn := phase(p); fn != nil && !x.Exited() {

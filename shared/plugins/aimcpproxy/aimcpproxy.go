@@ -4,12 +4,14 @@ package aimcpproxy
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"net/http"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -31,7 +33,7 @@ var Plugin = &pdk.Plugin{
 	Build:       pdk.Build(build),
 	Traits: trait.Plugin{
 		ChecksCaller:  true,
-		Serves:        true,
+		Stage:         stageOf,
 		SendsSecrets:  trait.ToRoutes,
 		SecretSources: []string{"tools"},
 		SecretAccess:  trait.Redirects,
@@ -43,6 +45,15 @@ var Plugin = &pdk.Plugin{
 	},
 }
 
+// stageOf implements trait.Plugin.Stage.
+func stageOf(config json.RawMessage) trait.Stage {
+	switch gjson.GetBytes(config, "mode").Str {
+	case listener, conversionListener:
+		return trait.Serve
+	}
+	return trait.ByPriority
+}
+
 type plugin struct {
 	*toolSet
 	viaToken string
@@ -52,8 +63,8 @@ type plugin struct {
 	// ciphers is empty unless the config keeps sessions.
 	ciphers        []*websession.Cipher
 	sessionWarning sync.Once
-	// recheck is checkChanged, bound once so that requests do not allocate.
-	recheck func(*pdk.Exchange) error
+	// recheck is checkChanged and serve is answer, bound once so that requests do not allocate.
+	recheck, serve func(*pdk.Exchange) error
 }
 
 // request is the state of one MCP request.
@@ -92,6 +103,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 
+	p.serve = p.answer
 	phases := pdk.Phases{Access: p.listen, HeaderFilter: p.headerFilter}
 	if c.Mode == passthrough {
 		phases.Access = p.passThrough
@@ -158,11 +170,16 @@ func (p *plugin) check(x *pdk.Exchange, m mcprpc.Message, refusal *mcprpc.Refusa
 	return nil
 }
 
-// listen answers an MCP request, and leaves a conversion-listener's other requests to the route's service.
+// listen takes an MCP request, and leaves a conversion-listener's other requests to the route's service.
 func (p *plugin) listen(x *pdk.Exchange) error {
-	if p.Mode == conversionListener && !p.isMCP(x) {
-		return nil
+	if p.Mode != conversionListener || p.isMCP(x) {
+		x.Serve = p.serve
 	}
+	return nil
+}
+
+// answer responds to an MCP request.
+func (p *plugin) answer(x *pdk.Exchange) error {
 	if why := refusedPage(x); why != "" {
 		return originRefusal.Exit(x, mcprpc.Message{}, why)
 	}

@@ -25,7 +25,6 @@ var Plugin = &pdk.Plugin{
 		IsProviderHost: llm.IsProviderHost,
 		SecretAccess:   trait.Redirects,
 		Credentials:    secretNames,
-		Serves:         true, // the list of models
 		Offers:         trait.OffersModels("config.targets"),
 	},
 }

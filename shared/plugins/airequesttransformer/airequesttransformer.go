@@ -21,7 +21,7 @@ var Plugin = &pdk.Plugin{
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
 	Partial:      entity.PartialSlot{Type: entity.PartialModel, Path: "config.llm"},
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Offers: trait.OffersModels("config.llm"), Serves: true},
+	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Offers: trait.OffersModels("config.llm"), CallsServer: true},
 }
 
 var pluginSchema = &schema.Schema{

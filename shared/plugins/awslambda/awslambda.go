@@ -25,7 +25,7 @@ var Plugin = &pdk.Plugin{
 	NeverRefuses: true,
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Serves: true},
+	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Stage: trait.InStage(trait.Serve)},
 }
 
 type plugin struct {
@@ -44,10 +44,10 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if p.function, err = newFunction(env, &p.config, keys); err != nil {
 		return pdk.Phases{}, err
 	}
-	return pdk.Phases{Access: p.access}, nil
+	return pdk.Phases{Serve: p.serve}, nil
 }
 
-func (p *plugin) access(x *pdk.Exchange) error {
+func (p *plugin) serve(x *pdk.Exchange) error {
 	event, err := p.buildEvent(x)
 	if err != nil || x.Exited() {
 		return err

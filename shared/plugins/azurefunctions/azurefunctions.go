@@ -35,7 +35,7 @@ var Plugin = &pdk.Plugin{
 	NeverRefuses: true,
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Serves: true},
+	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Stage: trait.InStage(trait.Serve)},
 }
 
 var pluginSchema = &schema.Schema{
@@ -87,7 +87,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 	if env.Validating() {
-		return pdk.Phases{Access: p.access}, nil
+		return pdk.Phases{Serve: p.serve}, nil
 	}
 
 	key, err := pdk.SharedKey([]any{c.Timeout, c.Keepalive, c.HTTPSVerify})
@@ -105,7 +105,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		})
 	}).(*relay.Client)
 	p.server = client.Server(env, "function", p.url.Host, retry.CallerRequest)
-	return pdk.Phases{Access: p.access}, nil
+	return pdk.Phases{Serve: p.serve}, nil
 }
 
 // functionURL returns the URL of the function. The function name may end in a query string, such as a
@@ -134,7 +134,7 @@ func (c *config) functionURL() (*url.URL, error) {
 	return u, nil
 }
 
-func (p *plugin) access(x *pdk.Exchange) error {
+func (p *plugin) serve(x *pdk.Exchange) error {
 	body, err := x.BufferBody(maxBody)
 	switch {
 	case errors.Is(err, pdk.ErrBodyTooLarge):

@@ -21,7 +21,7 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RoleAuthorization,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, NoGuard: true},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, NoGuard: true, AnswersPreflights: true},
 }
 
 var methods = []string{"GET", "HEAD", "PUT", "PATCH", "POST", "DELETE", "OPTIONS", "TRACE", "CONNECT"}

@@ -24,10 +24,12 @@ var Plugin = &pdk.Plugin{
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
 	Traits: trait.Plugin{
-		SendsSecrets:   trait.Nowhere,
-		SecretAccess:   trait.Blind,
-		NeedsCountries: func(json.RawMessage) bool { return true },
-		Denials:        append(denial.Declare(denial.List{Field: "config.deny", IgnoresCase: true, Only: "config.allow"}), denial.Allowing("config.allow")),
+		SendsSecrets:    trait.Nowhere,
+		SecretAccess:    trait.Blind,
+		NeedsCountries:  func(json.RawMessage) bool { return true },
+		Denials:         append(denial.Declare(denial.List{Field: "config.deny", IgnoresCase: true, Only: "config.allow"}), denial.Allowing("config.allow")),
+		Stage:           trait.InStage(trait.Address),
+		GuardsEndpoints: true,
 	},
 }
 

@@ -24,10 +24,12 @@ var Plugin = &pdk.Plugin{
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
 	Traits: trait.Plugin{
-		SendsSecrets:  trait.Nowhere,
-		SecretAccess:  trait.Blind,
-		ChecksAddress: func(json.RawMessage) bool { return true },
-		Denials:       denials,
+		SendsSecrets:    trait.Nowhere,
+		SecretAccess:    trait.Blind,
+		ChecksAddress:   func(json.RawMessage) bool { return true },
+		Denials:         denials,
+		Stage:           trait.InStage(trait.Address),
+		GuardsEndpoints: true,
 	},
 }
 

@@ -27,7 +27,7 @@ var Plugin = &pdk.Plugin{
 	NeverRefuses: true,
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads},
+	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, Stage: trait.InStage(trait.Serve)},
 }
 
 var pluginSchema = &schema.Schema{
@@ -103,10 +103,10 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, schema.Violate("config.api_specification", err.Error()).Bounded()
 	}
 	m := &mock{config: c, document: d}
-	return pdk.Phases{Access: m.access}, nil
+	return pdk.Phases{Serve: m.serve}, nil
 }
 
-func (m *mock) access(x *pdk.Exchange) error {
+func (m *mock) serve(x *pdk.Exchange) error {
 	x.Response.Header.Set("X-Kong-Mocking-Plugin", "true")
 	op, _ := m.document.paths.Find(x.Request.Method, x.Request.Path)
 	if op == nil {

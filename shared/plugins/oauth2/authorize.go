@@ -18,16 +18,19 @@ func setNoStore(x *pdk.Exchange) {
 	x.Response.Header.Set("Pragma", "no-cache")
 }
 
-// authorize serves the authorization endpoint. The login application calls it after the user consents,
+// takeAuthorization handles the authorization endpoint. The login application calls it after the user consents,
 // and the response gives the URI to redirect the browser to.
-func (p *plugin) authorize(x *pdk.Exchange) error {
+func (p *plugin) takeAuthorization(x *pdk.Exchange) error {
 	in := readParameters(x)
-	response, redirect, fragment, err := p.processAuthorization(x, &in)
-	if err != nil {
-		return p.respondUnavailable(x, err)
-	}
+	d, redirect, fragment := p.checkAuthorization(x, &in)
+	state := in.get("state")
+	p.take(x, d, func(response schema.Object) error { return respondWithRedirect(x, response, state, redirect, fragment) })
+	return nil
+}
 
-	if state := in.get("state"); state != "" {
+// respondWithRedirect sends a response of the authorization endpoint. redirect and fragment are those of checkAuthorization.
+func respondWithRedirect(x *pdk.Exchange, response schema.Object, state, redirect string, fragment bool) error {
+	if state != "" {
 		response["state"] = state
 	}
 
@@ -45,22 +48,23 @@ func (p *plugin) authorize(x *pdk.Exchange) error {
 	return x.ExitJSON(status, schema.Object{"redirect_uri": addRedirectParams(redirect, response, fragment)})
 }
 
-// processAuthorization validates an authorization request and returns the response parameters and the
+// checkAuthorization decides on an authorization request, and returns the
 // redirect URI, which is "" for an unknown client. fragment reports whether the parameters belong in
 // the URI's fragment instead of its query.
-func (p *plugin) processAuthorization(x *pdk.Exchange, in *parameters) (response schema.Object, redirect string, fragment bool, err error) {
+func (p *plugin) checkAuthorization(x *pdk.Exchange, in *parameters) (d decision, redirect string, fragment bool) {
 	if ok, description := p.checkHTTPS(x); !ok {
-		return withReason(errorResponse("access_denied", description), p.describeInsecure(x)), "", false, nil
+		return refuse(withReason(errorResponse("access_denied", description), p.describeInsecure(x))), "", false
 	}
 	if !secretsEqual(in.get("provision_key"), p.ProvisionKey) {
-		return invalidProvisionKey(in), "", false, nil
+		return refuse(invalidProvisionKey(in)), "", false
 	}
 	user := in.get("authenticated_userid")
 	if strings.TrimSpace(user) == "" {
-		return errorResponse("invalid_authenticated_userid", "Missing authenticated_userid parameter"), "", false, nil
+		return refuse(errorResponse("invalid_authenticated_userid", "Missing authenticated_userid parameter")), "", false
 	}
 
 	// If several checks fail, the last error is reported.
+	var response schema.Object
 	kind := in.get("response_type")
 	codeGrant := kind == "code" && p.EnableAuthorizationCode
 	implicitGrant := kind == "token" && p.EnableImplicitGrant
@@ -92,11 +96,10 @@ func (p *plugin) processAuthorization(x *pdk.Exchange, in *parameters) (response
 	}
 
 	if response != nil {
-		return response, redirect, false, nil
+		return refuse(response), redirect, false
 	}
 	if kind == "token" {
-		response, err = p.issueToken(grant{client: client, service: p.boundServiceID(x), user: user, scope: scope})
-		return response, redirect, true, err
+		return p.grantToken(grant{client: client, service: p.boundServiceID(x), user: user, scope: scope}), redirect, true
 	}
 
 	code := schema.RandomString()
@@ -107,10 +110,10 @@ func (p *plugin) processAuthorization(x *pdk.Exchange, in *parameters) (response
 	if service := p.boundServiceID(x); service != "" {
 		body["service"] = schema.Object{"id": service}
 	}
-	if err := p.writeEntities(insertWrite(authorizationCodes, body)); err != nil {
-		return nil, "", false, err
+	issue := func() (schema.Object, error) {
+		return schema.Object{"code": code}, p.writeEntities(insertWrite(authorizationCodes, body))
 	}
-	return schema.Object{"code": code}, redirect, false, nil
+	return decision{client: client, issue: issue}, redirect, false
 }
 
 func errorResponse(code, description string) schema.Object {

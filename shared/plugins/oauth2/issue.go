@@ -28,6 +28,57 @@ type grant struct {
 	id, refresh string
 }
 
+// decision is the result of checking a request to an endpoint. It has either refusal or the other fields.
+type decision struct {
+	// refusal is the body of an error response.
+	refusal schema.Object
+	client  *Credential
+	// issue stores a token or a code for client, and returns the body of the response.
+	issue func() (schema.Object, error)
+}
+
+func refuse(response schema.Object) decision { return decision{refusal: response} }
+
+// grantToken decides to issue a token.
+func (p *plugin) grantToken(g grant) decision {
+	return decision{client: g.client, issue: func() (schema.Object, error) { return p.issueToken(g) }}
+}
+
+// redeem is grantToken in exchange for a code or a refresh token. If a concurrent request deletes that first, the response is late.
+func (p *plugin) redeem(g grant, deletion pdk.EntityWrite, late schema.Object) decision {
+	issue := func() (schema.Object, error) {
+		response, err := p.issueToken(g, deletion)
+		if errors.Is(err, pdk.ErrWriteNotFound) {
+			return late, nil
+		}
+		return response, err
+	}
+	return decision{client: g.client, issue: issue}
+}
+
+// take makes the request wait for the guards, and then passes the body of its response to respond. Only a request
+// that would succeed counts for the application's consumer, so that nobody can use up its quota with just a client ID.
+func (p *plugin) take(x *pdk.Exchange, d decision, respond func(response schema.Object) error) {
+	if c := d.client; c != nil {
+		if consumer := auth.Consumer(x, entity.RefID(c.Consumer)); consumer != nil {
+			auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.ClientID, Entity: c})
+		} else {
+			d = refuse(withReason(errorResponse("invalid_client", "Invalid client authentication"), "the application's consumer does not exist"))
+		}
+	}
+
+	x.Serve = func(x *pdk.Exchange) error {
+		if d.issue == nil {
+			return respond(d.refusal)
+		}
+		response, err := d.issue()
+		if err != nil {
+			return p.respondUnavailable(x, err)
+		}
+		return respond(response)
+	}
+}
+
 // issueToken stores a new access token and returns the token response. The extra writes are applied in
 // the same transaction.
 func (p *plugin) issueToken(g grant, extra ...pdk.EntityWrite) (schema.Object, error) {

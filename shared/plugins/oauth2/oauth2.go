@@ -3,7 +3,10 @@
 // the entities oauth2_credentials (client applications), oauth2_tokens and oauth2_authorization_codes.
 //
 // The plugin serves POST requests to paths that end in /oauth2/authorize or /oauth2/token; all other
-// requests need a token. Tokens and codes are entities. A node writes them through the control plane
+// requests need a token. The endpoints check a request in the access phase, and issue nothing before the phase Serve, so that
+// limits and the suspension of the application's consumer apply.
+//
+// Tokens and codes are entities. A node writes them through the control plane
 // and responds once the connected nodes have applied the write, so a token is immediately valid on
 // every node. If a code or refresh token is redeemed on two nodes concurrently, only one succeeds.
 // While the control plane is unreachable, the endpoints return 503 with the error
@@ -148,12 +151,12 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		if x.Request.Method != "POST" {
 			return p.methodNotAllowed(x, "token")
 		}
-		return p.serveToken(x)
+		return p.takeTokenRequest(x)
 	case strings.HasSuffix(path, "/oauth2/authorize"):
 		if x.Request.Method != "POST" {
 			return p.methodNotAllowed(x, "authorization")
 		}
-		return p.authorize(x)
+		return p.takeAuthorization(x)
 	}
 
 	if auth.Skips(x, p.Anonymous) {

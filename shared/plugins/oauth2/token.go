@@ -3,7 +3,6 @@ package oauth2
 import (
 	"crypto/sha256"
 	"encoding/base64"
-	"errors"
 	"slices"
 	"strings"
 
@@ -27,16 +26,23 @@ const (
 	maxVerifierLength = 128
 )
 
-// serveToken serves the token endpoint.
-func (p *plugin) serveToken(x *pdk.Exchange) error {
+// takeTokenRequest handles the token endpoint.
+func (p *plugin) takeTokenRequest(x *pdk.Exchange) error {
 	in := readParameters(x)
-	response, status, err := p.processTokenRequest(x, &in)
+	d, status, err := p.checkTokenRequest(x, &in)
 	if err != nil {
 		return p.respondUnavailable(x, err)
 	}
 
+	state := in.get("state")
+	p.take(x, d, func(response schema.Object) error { return respondWithToken(x, response, state, status) })
+	return nil
+}
+
+// respondWithToken sends a response of the token endpoint. status is that of checkTokenRequest.
+func respondWithToken(x *pdk.Exchange, response schema.Object, state string, status int) error {
 	why := takeReason(response)
-	if state := in.get("state"); state != "" {
+	if state != "" {
 		response["state"] = state
 	}
 
@@ -52,13 +58,14 @@ func (p *plugin) serveToken(x *pdk.Exchange) error {
 	return x.WithReason(why).ExitJSON(status, response)
 }
 
-// processTokenRequest processes a token request and returns the response body. status is 401 if the
+// checkTokenRequest decides on a token request. status is 401 if the
 // client sent invalid credentials in the auth header, and 0 otherwise.
-func (p *plugin) processTokenRequest(x *pdk.Exchange, in *parameters) (response schema.Object, status int, err error) {
+func (p *plugin) checkTokenRequest(x *pdk.Exchange, in *parameters) (d decision, status int, err error) {
 	if ok, description := p.checkHTTPS(x); !ok {
-		return withReason(errorResponse("access_denied", description), p.describeInsecure(x)), 0, nil
+		return refuse(withReason(errorResponse("access_denied", description), p.describeInsecure(x))), 0, nil
 	}
 
+	var response schema.Object // the last error
 	kind := in.get("grant_type")
 	switch {
 	case kind == grantCode, kind == grantRefresh:
@@ -93,7 +100,7 @@ func (p *plugin) processTokenRequest(x *pdk.Exchange, in *parameters) (response 
 		default:
 			valid, err := p.checkSecret(client, secret)
 			if err != nil {
-				return nil, 0, err
+				return d, 0, err
 			}
 			if !valid {
 				rejectClient()
@@ -101,20 +108,20 @@ func (p *plugin) processTokenRequest(x *pdk.Exchange, in *parameters) (response 
 		}
 	}
 	if response != nil {
-		return response, status, nil
+		return refuse(response), status, nil
 	}
 
 	switch kind {
 	case grantCode:
-		response, err = p.codeGrant(x, in, client)
+		d = p.codeGrant(x, in, client)
 	case grantClient:
-		response, err = p.clientCredentialsGrant(x, in, client)
+		d = p.clientCredentialsGrant(x, in, client)
 	case grantPassword:
-		response, err = p.passwordGrant(x, in, client)
+		d = p.passwordGrant(x, in, client)
 	case grantRefresh:
-		response, err = p.refreshGrant(x, in, client)
+		d = p.refreshGrant(x, in, client)
 	}
-	return response, 0, err
+	return d, 0, nil
 }
 
 // clientCredentials returns the client ID and secret from the parameters or from Basic authentication.
@@ -142,7 +149,7 @@ func (p *plugin) clientCredentials(x *pdk.Exchange, in *parameters) (id, secret 
 	return id, "", false
 }
 
-func (p *plugin) codeGrant(x *pdk.Exchange, in *parameters, client *Credential) (schema.Object, error) {
+func (p *plugin) codeGrant(x *pdk.Exchange, in *parameters, client *Credential) decision {
 	invalid := errorResponse("invalid_request", "Invalid code")
 	var code *authorizationCode
 	if text := in.get("code"); text != "" {
@@ -150,37 +157,28 @@ func (p *plugin) codeGrant(x *pdk.Exchange, in *parameters, client *Credential) 
 	}
 	switch {
 	case code == nil:
-		return withReason(invalid, "the code is missing, unknown, expired or already redeemed"), nil
+		return refuse(withReason(invalid, "the code is missing, unknown, expired or already redeemed"))
 	case ttlExpired(x, code.ExpiresAt):
-		return withReason(invalid, describeExpired(x, "code", code.ExpiresAt)), nil
+		return refuse(withReason(invalid, describeExpired(x, "code", code.ExpiresAt)))
 	case entity.RefID(code.Credential) != client.ID:
-		return withReason(invalid, "the code was issued to another application"), nil
+		return refuse(withReason(invalid, "the code was issued to another application"))
 	}
 
 	service, ok := p.inheritedServiceID(x, entity.RefID(code.Service))
 	if !ok {
-		return withReason(invalid, "the code was issued for another service"), nil
+		return refuse(withReason(invalid, "the code was issued for another service"))
 	}
 	if code.ChallengeMethod != "" || p.requiresPKCE(client) {
 		if errResponse := verifyPKCE(in, code); errResponse != nil {
-			return errResponse, nil
+			return refuse(errResponse)
 		}
 	}
 	if plugin := entity.RefID(code.Plugin); p.GlobalCredentials && plugin != "" && plugin != p.id {
-		return withReason(invalid, "the code was issued by another oauth2 plugin"), nil
+		return refuse(withReason(invalid, "the code was issued by another oauth2 plugin"))
 	}
 
-	response, err := p.issueToken(grant{
-		client:      client,
-		service:     service,
-		user:        code.AuthenticatedUserID,
-		scope:       code.Scope,
-		refreshable: true,
-	}, deleteWrite(authorizationCodes, code.ID))
-	if errors.Is(err, pdk.ErrWriteNotFound) {
-		return withReason(invalid, "a concurrent request redeemed the code"), nil
-	}
-	return response, err
+	g := grant{client: client, service: service, user: code.AuthenticatedUserID, scope: code.Scope, refreshable: true}
+	return p.redeem(g, deleteWrite(authorizationCodes, code.ID), withReason(invalid, "a concurrent request redeemed the code"))
 }
 
 // verifyPKCE checks the code verifier against the code's challenge. It returns an error response, or
@@ -202,60 +200,60 @@ func verifyPKCE(in *parameters, code *authorizationCode) schema.Object {
 	return nil
 }
 
-func (p *plugin) clientCredentialsGrant(x *pdk.Exchange, in *parameters, client *Credential) (schema.Object, error) {
+func (p *plugin) clientCredentialsGrant(x *pdk.Exchange, in *parameters, client *Credential) decision {
 	user, present := in.lookup("authenticated_userid")
 	switch {
 	case present && !secretsEqual(in.get("provision_key"), p.ProvisionKey):
-		return invalidProvisionKey(in), nil
+		return refuse(invalidProvisionKey(in))
 	case client == nil:
 		id, _, _ := p.clientCredentials(x, in)
-		return invalidClient(x, id, nil, false), nil
+		return refuse(invalidClient(x, id, nil, false))
 	}
 	scope, scopeErr := p.validateScope(in)
 	if scopeErr != nil {
-		return p.invalidScope(x, in, scopeErr), nil
+		return refuse(p.invalidScope(x, in, scopeErr))
 	}
-	return p.issueToken(grant{client: client, service: p.boundServiceID(x), user: user, scope: scope})
+	return p.grantToken(grant{client: client, service: p.boundServiceID(x), user: user, scope: scope})
 }
 
-func (p *plugin) passwordGrant(x *pdk.Exchange, in *parameters, client *Credential) (schema.Object, error) {
+func (p *plugin) passwordGrant(x *pdk.Exchange, in *parameters, client *Credential) decision {
 	user := in.get("authenticated_userid")
 	switch {
 	case !secretsEqual(in.get("provision_key"), p.ProvisionKey):
-		return invalidProvisionKey(in), nil
+		return refuse(invalidProvisionKey(in))
 	case strings.TrimSpace(user) == "":
-		return errorResponse("invalid_authenticated_userid", "Missing authenticated_userid parameter"), nil
+		return refuse(errorResponse("invalid_authenticated_userid", "Missing authenticated_userid parameter"))
 	}
 	scope, scopeErr := p.validateScope(in)
 	if scopeErr != nil {
-		return p.invalidScope(x, in, scopeErr), nil
+		return refuse(p.invalidScope(x, in, scopeErr))
 	}
-	return p.issueToken(grant{client: client, service: p.boundServiceID(x), user: user, scope: scope, refreshable: true})
+	return p.grantToken(grant{client: client, service: p.boundServiceID(x), user: user, scope: scope, refreshable: true})
 }
 
-func (p *plugin) refreshGrant(x *pdk.Exchange, in *parameters, client *Credential) (schema.Object, error) {
+func (p *plugin) refreshGrant(x *pdk.Exchange, in *parameters, client *Credential) decision {
 	invalid := errorResponse("invalid_request", "Invalid refresh_token")
 	var old *Token
 	if text := in.get("refresh_token"); text != "" {
 		old, _ = x.View.ByKey(Tokens, "refresh_token", text).(*Token)
 	}
 	if old == nil {
-		return withReason(invalid, "the refresh token is missing, unknown, expired or already redeemed"), nil
+		return refuse(withReason(invalid, "the refresh token is missing, unknown, expired or already redeemed"))
 	}
 	if ttlExpired(x, old.ExpiresAt) {
-		return withReason(invalid, describeExpired(x, "refresh token", old.ExpiresAt)), nil
+		return refuse(withReason(invalid, describeExpired(x, "refresh token", old.ExpiresAt)))
 	}
 
 	service, ok := p.inheritedServiceID(x, entity.RefID(old.Service))
 	if !ok {
-		return withReason(invalid, "the refresh token was issued for another service"), nil
+		return refuse(withReason(invalid, "the refresh token was issued for another service"))
 	}
 	if entity.RefID(old.Credential) != client.ID {
-		return withReason(errorResponse("invalid_client", "Invalid client authentication"), "the refresh token was issued to another application"), nil
+		return refuse(withReason(errorResponse("invalid_client", "Invalid client authentication"), "the refresh token was issued to another application"))
 	}
 	if slices.ContainsFunc(strings.Fields(old.Scope), func(s string) bool { return !p.allowsScope(s) }) {
 		why := reason.Format(&x.Text, "the refresh token has the scope %v, but scopes has %v", old.Scope, p.Scopes)
-		return withReason(errorResponse("invalid_scope", "Scope mismatch"), why), nil
+		return refuse(withReason(errorResponse("invalid_scope", "Scope mismatch"), why))
 	}
 
 	g := grant{client: client, service: service, user: old.AuthenticatedUserID, scope: old.Scope, refreshable: true}
@@ -265,9 +263,5 @@ func (p *plugin) refreshGrant(x *pdk.Exchange, in *parameters, client *Credentia
 		g.refresh = old.RefreshToken
 	}
 
-	response, err := p.issueToken(g, deleteWrite(Tokens, old.ID))
-	if errors.Is(err, pdk.ErrWriteNotFound) {
-		return withReason(invalid, "a concurrent request redeemed the refresh token"), nil
-	}
-	return response, err
+	return p.redeem(g, deleteWrite(Tokens, old.ID), withReason(invalid, "a concurrent request redeemed the refresh token"))
 }

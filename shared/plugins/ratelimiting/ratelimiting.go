@@ -32,9 +32,10 @@ var Plugin = &pdk.Plugin{
 	Partial:     entity.PartialSlot{Type: entity.PartialRedisCE, Path: "config.redis"},
 	Offline:     pdk.Offline{StoreField: "policy", LocalStore: "local", StopClock: true},
 	Traits: trait.Plugin{
-		SendsSecrets: trait.Nowhere,
-		SecretAccess: trait.Blind,
-		Job:          trait.LimitsRate,
+		SendsSecrets:    trait.Nowhere,
+		SecretAccess:    trait.Blind,
+		Job:             trait.LimitsRate,
+		GuardsEndpoints: true,
 		// The value of a header becomes a key in a Redis server that the config's author chooses.
 		ReadsIf: trait.ConfigSets("header_name", "policies"),
 

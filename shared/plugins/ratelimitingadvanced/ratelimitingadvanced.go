@@ -24,10 +24,11 @@ var Plugin = &pdk.Plugin{
 	Partial:     entity.PartialSlot{Type: entity.PartialRedisEE, Path: "config.redis"},
 	Offline:     pdk.Offline{StoreField: "strategy", LocalStore: "local", StopClock: true},
 	Traits: trait.Plugin{
-		SendsSecrets: trait.Nowhere,
-		SecretAccess: trait.Blind,
-		Job:          trait.LimitsRate,
-		Selects:      windowlimit.SelectedTools,
+		SendsSecrets:    trait.Nowhere,
+		SecretAccess:    trait.Blind,
+		Job:             trait.LimitsRate,
+		GuardsEndpoints: true,
+		Selects:         windowlimit.SelectedTools,
 		// The value of a header becomes a key in a Redis server that the config's author chooses.
 		ReadsIf: trait.ConfigSets("header_name", "policies"),
 

@@ -18,7 +18,7 @@ var Plugin = &pdk.Plugin{
 	Role:     pdk.RolePolicy,
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, RedirectsClient: true},
+	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Reads, RedirectsClient: true, Stage: trait.InStage(trait.Serve)},
 }
 
 var pluginSchema = &schema.Schema{
@@ -65,12 +65,18 @@ func build(_ pdk.Env, c config) (pdk.Phases, error) {
 		p.origin = strings.TrimSuffix((&url.URL{Scheme: u.Scheme, User: u.User, Host: u.Host}).String(), "/")
 		p.fragment = (&url.URL{Fragment: u.Fragment, RawFragment: u.RawFragment}).String()
 	}
-	return pdk.Phases{Access: p.access}, nil
+
+	serve := p.serve // bound once, so that requests do not allocate
+	take := func(x *pdk.Exchange) error {
+		x.Serve = serve
+		return nil
+	}
+	return pdk.Phases{Access: take}, nil
 }
 
 var redirectBody = []byte("redirecting")
 
-func (p *plugin) access(x *pdk.Exchange) error {
+func (p *plugin) serve(x *pdk.Exchange) error {
 	location := p.location
 	if p.origin != "" {
 		q := &x.Request

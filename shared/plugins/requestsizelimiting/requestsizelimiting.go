@@ -18,7 +18,7 @@ var Plugin = &pdk.Plugin{
 	OnlyRefuses: true,
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
-	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind},
+	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, GuardsEndpoints: true},
 }
 
 var pluginSchema = &schema.Schema{

@@ -21,12 +21,14 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Traits: trait.Plugin{
-		SendsSecrets: trait.Nowhere,
-		SecretAccess: trait.Blind,
-		ReadsIf:      trait.ConfigSets("echo"),
-		EndsRequests: true,
-		NoGuardIf:    servesPage,
-		Trigger:      "config.trigger",
+		SendsSecrets:    trait.Nowhere,
+		SecretAccess:    trait.Blind,
+		ReadsIf:         trait.ConfigSets("echo"),
+		EndsRequests:    true,
+		NoGuardIf:       servesPage,
+		Stage:           stageOf,
+		GuardsEndpoints: true,
+		Trigger:         "config.trigger",
 	},
 }
 
@@ -75,10 +77,31 @@ type config struct {
 }
 
 // servesPage reports whether a config's status is no error.
-func servesPage(raw json.RawMessage) bool {
+func servesPage(raw json.RawMessage) bool { return stageOf(raw).Responds() }
+
+// kongPlaceholder is the message of the config that Kong's ingress controller gives to a route without a backend.
+const kongPlaceholder = "no existing backendRef provided"
+
+// stageOf implements trait.Plugin.Stage.
+func stageOf(raw json.RawMessage) trait.Stage {
 	var c config
-	err := json.Unmarshal(raw, &c)
-	return err == nil && 0 < c.StatusCode && c.StatusCode < http.StatusBadRequest
+	_ = json.Unmarshal(raw, &c) // Build reports an invalid config
+	return c.stage()
+}
+
+func (c *config) stage() trait.Stage {
+	isPage := 0 < c.StatusCode && c.StatusCode < http.StatusBadRequest
+	switch {
+	case isPage && c.Trigger != "":
+		return trait.Exception
+	case isPage:
+		return trait.Serve
+	case c.Echo, c.Trigger != "": // they read what the other plugins have made of the request
+		return trait.ByPriority
+	case c.Message == kongPlaceholder:
+		return trait.Placeholder
+	}
+	return trait.Refusal
 }
 
 type plugin struct {
@@ -103,7 +126,11 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		p.ContentType = pdk.JSONType
 		p.body = append(pdk.AppendQuoted([]byte(`{"message":`), p.message), '}')
 	}
-	return pdk.Phases{Access: p.access}, nil
+
+	if c.stage().Responds() {
+		return pdk.Phases{Serve: p.respond}, nil
+	}
+	return pdk.Phases{Access: p.respond}, nil
 }
 
 // defaultMessages holds the default message for each status.
@@ -116,7 +143,7 @@ var defaultMessages = map[int]string{
 	503: "Service unavailable",
 }
 
-func (p *plugin) access(x *pdk.Exchange) error {
+func (p *plugin) respond(x *pdk.Exchange) error {
 	if !p.isTriggered(x) {
 		return nil
 	}

@@ -35,7 +35,7 @@ var Plugin = &pdk.Plugin{
 	Build:       pdk.Build(build),
 	Partial:     entity.PartialSlot{Type: entity.PartialRedisCE, Path: "config.redis"},
 	Offline:     pdk.Offline{StoreField: "policy", LocalStore: "local", StopClock: true},
-	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Job: trait.LimitsRate},
+	Traits:      trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Job: trait.LimitsRate, GuardsEndpoints: true},
 }
 
 type config struct {

@@ -28,7 +28,7 @@ var Plugin = &pdk.Plugin{
 	Build:   pdk.Build(build),
 	Partial: entity.PartialSlot{Type: entity.PartialRedisEE, Path: "config.redis"},
 	Offline: pdk.Offline{StoreField: "strategy", LocalStore: "local", StopClock: true},
-	Traits:  trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Job: trait.LimitsRate},
+	Traits:  trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Blind, Job: trait.LimitsRate, GuardsEndpoints: true},
 }
 
 func configField() schema.Field {

@@ -36,6 +36,7 @@ var Plugin = &pdk.Plugin{
 		SendsSecrets: trait.ToService,
 		SecretAccess: trait.Reads,
 		Credentials:  secretNames,
+		CallsServer:  true,
 	},
 }
 

@@ -55,7 +55,7 @@ func (t *translation) add(r route) {
 				t.v.Warn(t.ref, "NoBackend",
 					"spec.rules: %s has no paths and spec.defaultBackend is not set, so its requests get 404", describeHost(r.match.host))
 			}
-			r.plugins = append(slices.Clip(r.plugins), termination(http.StatusNotFound))
+			r.plugins = append(slices.Clip(r.plugins), placeholder(http.StatusNotFound))
 		}
 		t.addVariant(r, variant{})
 	default:

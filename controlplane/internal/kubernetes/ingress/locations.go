@@ -123,10 +123,9 @@ func (t *translation) closeHost(host string) {
 		attachGlobalSnippets(t.v, key, id, host)
 	}
 
-	// Unlike that of kong.Deny, this plugin runs last, so that global plugins such as acme can respond.
-	t.v.Add(key, graph.Entity{Kind: "plugins", Fields: schema.Object{
-		"name": "request-termination", "route": graph.Reference(id), "config": schema.Object{"status_code": int64(http.StatusNotFound)},
-	}})
+	notFound := placeholder(http.StatusNotFound)
+	notFound.Fields["route"] = graph.Reference(id)
+	t.v.Add(key, notFound)
 }
 
 // implicitRoute returns a route that yields to every rule of the same priority.

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/graph"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/ingress/nginx"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes/kinds"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -70,7 +71,7 @@ var addSnippetRoute = graph.NewFunc("ingress-nginx-unmatched", configMapRef, fun
 	}
 	id := v.Add("", graph.Entity{Kind: "routes", Fields: lastRoute(v)})
 	attachGlobalSnippets(v, "", id, "")
-	notFound := termination(http.StatusNotFound)
+	notFound := placeholder(http.StatusNotFound)
 	notFound.Fields["route"] = graph.Reference(id)
 	v.Add("", notFound)
 	return struct{}{}
@@ -136,10 +137,13 @@ func (t *translation) addWithoutBackend(r route, status int) {
 		t.deny(r, status)
 		return
 	}
-	r.plugins = append(slices.Clip(r.plugins), termination(status))
+	r.plugins = append(slices.Clip(r.plugins), placeholder(status))
 	t.addVariant(r, variant{})
 }
 
-func termination(status int) graph.Entity {
-	return graph.Entity{Kind: "plugins", Fields: schema.Object{"name": "request-termination", "config": schema.Object{"status_code": int64(status)}}}
+// placeholder returns the plugin that responds for a route without a backend, unless another plugin does.
+func placeholder(status int) graph.Entity {
+	return graph.Entity{Kind: "plugins", Fields: schema.Object{
+		"name": "request-termination", "config": schema.Object{"status_code": int64(status)}, "tags": []any{entity.PlaceholderTag},
+	}}
 }

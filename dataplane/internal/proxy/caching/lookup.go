@@ -101,7 +101,7 @@ func (l *Lookup) Postpone() []*plan.Instance {
 // header. Only a limiter that dynamic ordering puts after the cache may be skipped.
 func (l *Lookup) MustWaitFor(i *plan.Instance) bool {
 	if i == nil || i.Phases.Access == nil {
-		return false
+		return i != nil && i.Phases.Serve != nil
 	}
 	neutral := i.Plugin.CacheNeutral && i.Condition == nil // a condition separates entries
 	exemptsHits := i.IsLimiter() && l.precedes(i)

@@ -229,6 +229,14 @@ func (out *Explanation) RemovePlugin(inst *plan.Instance) {
 	out.Plugins = slices.DeleteFunc(out.Plugins, func(s PluginStep) bool { return s.ID == inst.Entity.ID })
 }
 
+// MovePluginLast moves a plugin to the end of the list, if that has it.
+func (out *Explanation) MovePluginLast(inst *plan.Instance) {
+	if at := slices.IndexFunc(out.Plugins, func(s PluginStep) bool { return s.ID == inst.Entity.ID }); at >= 0 {
+		step := out.Plugins[at]
+		out.Plugins = append(slices.Delete(out.Plugins, at, at+1), step)
+	}
+}
+
 // AddOutcome adds the upstream, or the response that the gateway would give instead. limitErr is the error of a
 // plugin's condition that would fail the request, or nil.
 func (out *Explanation) AddOutcome(r *Routed, limitErr error) {

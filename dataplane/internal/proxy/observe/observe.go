@@ -78,6 +78,14 @@ func (o *Observer) Select(x *pdk.Exchange, i *plan.Instance, hasAccessPhase bool
 	}
 }
 
+// MoveLast moves a plugin to the end of the trace, if that has it.
+func (o *Observer) MoveLast(i *plan.Instance) {
+	if at := slices.IndexFunc(o.steps, func(s requestlog.Step) bool { return s.ID == i.Entity.ID }); at >= 0 {
+		step := o.steps[at]
+		o.steps = append(slices.Delete(o.steps, at, at+1), step)
+	}
+}
+
 // BeginPhase notes the state from before a plugin's phase.
 func (o *Observer) BeginPhase(x *pdk.Exchange, i *plan.Instance) {
 	o.status = x.Ending.Status

@@ -95,7 +95,7 @@ func (n *buildState) routeToService(p *Plan, traffic trafficKind, e *entity.Rout
 	r := newRoute(n.b.options.Flavor, e, s)
 	r.ClientHost = clientHostOf(traffic, e, s)
 	r.Workspace = p.workspaceOf("routes", e.ID)
-	r.Chain = p.chain(traffic, r.Workspace, e.ID, serviceID)
+	r.Chain = p.chainOf(r, serviceID)
 	n.warnOfCycle(r)
 	if traffic == requests && p.filters.Len() > 0 {
 		r.Chain = p.withFilters(r.Chain, r.Workspace, e.ID, serviceID)

@@ -89,7 +89,12 @@ func newBlocker(e *entity.Plugin) *Instance {
 // newRefusal returns an instance that responds with 503 and closes streams.
 func newRefusal(name string, e *entity.Plugin, message, reason string) *Instance {
 	refuse := func(x *pdk.Exchange) error { return x.WithReason(reason).Fail(http.StatusServiceUnavailable, message) }
-	return &Instance{Plugin: &pdk.Plugin{Name: name, Priority: math.MaxInt32}, Entity: e, Phases: pdk.Phases{Access: refuse, Preread: refuse}, IsGuard: true}
+	plugin := &pdk.Plugin{Name: name, Priority: math.MaxInt32, OnlyRefuses: true}
+	plugin.Traits.GuardsEndpoints = true
+
+	i := &Instance{Plugin: plugin, Phases: pdk.Phases{Access: refuse, Preread: refuse}}
+	i.setEntity(e)
+	return i
 }
 
 // markPluginMissing records that a plugin config has no version in force.
@@ -172,6 +177,9 @@ func (n *buildState) buildBlockers(p *Plan) {
 		empty := &scopeIndex{key: indexKey(at.traffic, at.space, fmt.Sprint(blockerPlugin, "/", at.role, "/", at.name))}
 		index := empty.with(nil, list)
 		index.plugin = &pdk.Plugin{Name: at.name, Role: at.role}
+		for _, blocker := range list {
+			blocker.config.Plugin = index.plugin // so that it is one step with those of consumers
+		}
 		indexes.Set(index.key, index)
 		p.blockers[at.blockerScope] = append(p.blockers[at.blockerScope], index)
 	}
@@ -215,7 +223,7 @@ func (n *buildState) blockForMissing(p *Plan, traffic trafficKind, r *Route, ser
 	var blocked blockedRoute
 	chain := r.Chain
 	for _, s := range missing {
-		step, ok := s.step(id, service)
+		step, ok := s.step(placeOf(r.Entity, service))
 		if !ok {
 			continue
 		}
@@ -317,5 +325,6 @@ func keepsEnforcingPlugins(old, next *Chain) bool {
 
 func (i *Instance) onlyLogs() bool {
 	p := &i.Phases
-	return p.Certificate == nil && p.Rewrite == nil && p.Access == nil && p.Preread == nil && p.Response == nil && p.HeaderFilter == nil && p.BodyFilter == nil
+	seesRequest := p.Certificate != nil || p.Rewrite != nil || p.Access != nil || p.Serve != nil || p.Preread != nil
+	return !seesRequest && p.Response == nil && p.HeaderFilter == nil && p.BodyFilter == nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/match/condition"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
@@ -26,6 +27,8 @@ type Instance struct {
 	WebSocketOnly bool
 	// IsGuard is set if the config's job is to refuse requests.
 	IsGuard bool
+	// Stage is the one that the config asks for.
+	Stage chain.Stage
 	// JudgesAddress is set if the config or its condition decides by the client's address or country.
 	JudgesAddress bool
 	// ScriptedAfterAccess is set if the config has phases after access, and runs Lua code or uses a plugin server.
@@ -37,8 +40,25 @@ type Instance struct {
 	// SecretNames are masked in the requests that the config applies to, besides those of the workspace. It may be nil.
 	SecretNames *pdk.SecretNames
 	env         *pluginhost.Env
+	// config is what package chain needs of the instance. It is nil for Wasm filters.
+	config *chain.Config[*Instance]
 	// stored and unstored are the parts of a Wasm filter chain on a route with a cache.
 	stored, unstored *Instance
+}
+
+// setEntity sets Entity and what follows from it.
+func (i *Instance) setEntity(e *entity.Plugin) {
+	i.Entity = e
+	i.config = chain.Describe(i, i.Plugin, e)
+	i.WebSocketOnly = i.config.Traffic&(chain.Requests|chain.WebSockets) == chain.WebSockets
+	i.IsGuard = i.config.IsGuard
+	i.Stage = i.config.Stage
+
+	// The plugin itself cannot see the tag that makes a placeholder.
+	if p := &i.Phases; i.Stage == chain.Placeholder && p.Access != nil {
+		p.Serve = p.Access
+		p.Access = nil
+	}
 }
 
 // setCondition takes the compiled form of Entity.Condition, or nil.
@@ -80,6 +100,8 @@ func (i *Instance) IsLimiter() bool { return i.env != nil && i.env.Limiter() != 
 // Step is a plugin's position in a chain. It selects the config for the consumer or one of its groups,
 // and falls back to Base.
 type Step struct {
+	chain.Position
+
 	// Base runs if no consumer or group config applies. If it is nil, nothing runs.
 	Base *Instance
 	// overrides lists where consumers or groups have configs that take precedence over Base, the highest first. The
@@ -92,11 +114,6 @@ type Step struct {
 	// omitted selects the configs of an optional plugin that this node cannot build, or is nil. A wider
 	// config does not stand in for one of them, because it may log or cache what that one leaves out.
 	omitted *Step
-	Visit   Visit
-	// BeforeLogin is set if an authentication plugin runs between this early visit and the late one.
-	BeforeLogin bool
-	// RunsBase is set if a RefusalVisit runs Base too, besides the configs of consumers and groups.
-	RunsBase bool
 }
 
 // For returns the config that applies to a consumer and its groups, or nil. p is the plan whose route has the step.
@@ -177,8 +194,8 @@ func (c *Chain) Has(plugin string) bool {
 // ConsumerPlugins returns the names of the steps that have configs for certain consumers or groups.
 func (c *Chain) ConsumerPlugins() (names []string) {
 	for i := range c.Steps {
-		if c.Steps[i].dependsOnConsumer() && !c.Steps[i].Visit.isExtra() {
-			names = append(names, c.Steps[i].name)
+		if s := &c.Steps[i]; s.dependsOnConsumer() && !slices.Contains(names, s.name) {
+			names = append(names, s.name)
 		}
 	}
 	return names
@@ -232,54 +249,4 @@ func (p *Plan) Overridden(r *Route, winner *Instance) (list []*Instance) {
 // alphabetical order.
 func sortByPriority(list []*scopeIndex) {
 	slices.SortStableFunc(list, func(a, b *scopeIndex) int { return pluginset.ByPriority(a.plugin, b.plugin) })
-}
-
-// chainKey identifies a chain that routes share. service is set only if the service has its own
-// configs.
-type chainKey struct {
-	traffic        trafficKind
-	space, service string
-}
-
-// chain returns a route's chain, which may be shared with other routes.
-func (p *Plan) chain(traffic trafficKind, space, route, service string) *Chain {
-	list := p.scopesOf(space, traffic)
-	own := false
-	for _, s := range list {
-		if s.atScope(scope{route: route}) != noConfigs || s.atScope(scope{route: route, service: service}) != noConfigs {
-			return resolveChain(list, route, service)
-		}
-		if service != "" && s.atScope(scope{service: service}) != noConfigs {
-			own = true
-		}
-	}
-
-	if !own {
-		service = ""
-	}
-
-	at := chainKey{traffic, space, service}
-	c := p.chains[at]
-	if c == nil {
-		c = resolveChain(list, "", service)
-		if p.chains == nil {
-			p.chains = map[chainKey]*Chain{}
-		}
-		p.chains[at] = c
-	}
-	return c
-}
-
-func resolveChain(list []*scopeIndex, route, service string) *Chain {
-	c := &Chain{}
-	for _, s := range list {
-		if st, ok := s.step(route, service); ok {
-			c.Steps = append(c.Steps, st)
-			c.Cached = c.Cached || s.plugin.Caches || s.plugin.CallsRoutes
-			c.ExportsSpans = c.ExportsSpans || (s.plugin.Traits.ExportsSpans && st.mayLog())
-		}
-	}
-	c.applyOrdering()
-	c.addRefusalVisit()
-	return c
 }

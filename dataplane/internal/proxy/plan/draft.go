@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/upstream/balancer"
 	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 )
 
 // maxDraftCombinations bounds the memory that a draft takes from a node that serves traffic; see package routesize.
@@ -114,8 +115,7 @@ func (d *Draft) IdlePlugins() func(r *entity.Route, service string) []*entity.Pl
 	return func(r *entity.Route, service string) (idle []*entity.Plugin) {
 		for _, at := range baseScopes(r.ID, service) {
 			for _, e := range configsAt(place{r.WorkspaceID, at}) {
-				needsWebSocket := webSocketOnly(e) && !slices.ContainsFunc(r.Protocols, isWebSocket)
-				runs := e.Enabled && appliesTo(e, trafficKindOf(r)) && !needsWebSocket
+				runs := e.Enabled && chain.TrafficOfPlugin(e.Protocols)&chain.TrafficOfRoute(r.Protocols) != 0
 				if !runs && !slices.Contains(idle, e) {
 					idle = append(idle, e)
 				}

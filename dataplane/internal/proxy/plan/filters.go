@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/runtimes/wasm"
 )
@@ -132,7 +133,7 @@ func (p *Plan) withFilters(c *Chain, space, route, service string) *Chain {
 		return c.withWasmFilters(append(all, own...), route)
 	case len(all) == 0:
 		return c
-	case c != p.chains[chainKey{requests, space, service}] && c != p.chains[chainKey{requests, space, ""}]:
+	case c != p.chains[chainKey{chain.Requests, space, service}] && c != p.chains[chainKey{chain.Requests, space, ""}]:
 		return c.withWasmFilters(all, service) // c is not shared, so the result is not cached
 	}
 

@@ -9,8 +9,8 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/pluginhost"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/match/condition"
-	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -42,8 +42,8 @@ func (n *buildState) buildPlugins(p *Plan) {
 	p.countryUsers, _ = n.updatedSubset(p, p.countryUsers, (*Instance).needsCountries)
 	p.chains = nil
 
-	p.Global = resolveChain(p.scopes[requests], "", "").withoutExtraVisits()
-	p.GlobalStreams = resolveChain(p.scopes[streams], "", "").withoutExtraVisits()
+	p.Global = resolveGlobal(p.scopes[requests], chain.WebSockets) // which has those for other requests too
+	p.GlobalStreams = resolveGlobal(p.scopes[streams], chain.Streams)
 	p.Handshakes = nil
 	p.Rewrites = nil
 	for _, s := range p.Global.Steps {
@@ -114,10 +114,11 @@ func (n *buildState) buildInstance(e *entity.Plugin, space string) (*Instance, *
 
 	if i, ok := n.old.instances.Get(e.ID); ok && i.Workspace == space && sameConfig(i.Entity, e) {
 		same := *i
-		same.Entity = e
-		same.WebSocketOnly = webSocketOnly(e)
+		same.setEntity(e)
 		same.setCondition(when)
-		return &same, nil
+		if same.Stage.Responds() == i.Stage.Responds() {
+			return &same, nil
+		}
 	}
 
 	i, why := n.b.newInstance(e, space)
@@ -141,12 +142,13 @@ func (b *Builder) newInstance(e *entity.Plugin, space string) (*Instance, *failu
 		}
 	}
 
-	i := &Instance{Plugin: plugin, Entity: e, Workspace: space, WebSocketOnly: webSocketOnly(e), IsGuard: pluginset.IsGuardWith(plugin, e.Config)}
+	i := &Instance{Plugin: plugin, Entity: e, Workspace: space}
 	if !b.draft {
 		if why := b.buildPhases(i); why != nil {
 			return nil, why
 		}
 	}
+	i.setEntity(e)
 	i.SecretNames = b.localSecretNames(i)
 	if e.LogOnly {
 		i.makeLogOnly()
@@ -193,22 +195,13 @@ func samePlacement(a, b *entity.Plugin) bool {
 	return a.Name == b.Name && a.LogOnly == b.LogOnly && scopeOf(a) == scopeOf(b) && slices.Equal(a.Protocols, b.Protocols)
 }
 
-// appliesTo reports whether a plugin config lists any protocol of the given kind of traffic. As in
-// Kong, the exact protocol of a request or stream is not checked.
+// appliesTo reports whether a plugin config lists any protocol of the given kind of traffic.
 func appliesTo(e *entity.Plugin, traffic trafficKind) bool {
-	if len(e.Protocols) == 0 {
-		return traffic == requests
+	wanted := chain.Requests | chain.WebSockets
+	if traffic == streams {
+		wanted = chain.Streams
 	}
-	return slices.ContainsFunc(e.Protocols, func(p string) bool {
-		isRequestProtocol := strings.HasPrefix(p, "http") || strings.HasPrefix(p, "grpc") || isWebSocket(p)
-		return isRequestProtocol == (traffic == requests)
-	})
-}
-
-func isWebSocket(protocol string) bool { return protocol == "ws" || protocol == "wss" }
-
-func webSocketOnly(e *entity.Plugin) bool {
-	return len(e.Protocols) > 0 && !slices.ContainsFunc(e.Protocols, func(p string) bool { return !isWebSocket(p) })
+	return chain.TrafficOfPlugin(e.Protocols)&wanted != 0
 }
 
 func sameConfig(a, b *entity.Plugin) bool {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -66,13 +67,9 @@ func (b *Builder) roleOfConfig(e *entity.Plugin) pdk.Role {
 	return role
 }
 
-// accessControlPriority is the priority of acl. By Kong's convention, custom authentication and
-// authorization plugins have at least that.
-const accessControlPriority = 950
-
 func controlsAccess(p *pdk.Plugin) bool {
 	if p.Role == pdk.RoleUndeclared {
-		return p.Priority >= accessControlPriority
+		return p.Priority >= chain.AccessControlPriority
 	}
 	return p.Role == pdk.RoleAuthentication || p.Role == pdk.RoleAuthorization
 }

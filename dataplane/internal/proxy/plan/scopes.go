@@ -219,50 +219,11 @@ func (s *scopeIndex) updatePlaces(removed, added []*Instance) {
 	}
 }
 
-// step returns the plugin's chain step for a route and service, either of which may be "". It reports
-// false if no config of the plugin applies.
-func (s *scopeIndex) step(route, service string) (Step, bool) {
-	st := Step{name: entity.StepName(s.plugin.Name, s.logOnly), plugin: s.plugin, logOnly: s.logOnly, index: s.key}
-	basePrecedence := -1
-	for _, at := range baseScopes(route, service) {
-		configs := s.atScope(at)
-		if configs.base != nil && at.precedence() > basePrecedence {
-			st.Base = configs.base
-			basePrecedence = at.precedence()
-		}
-		if configs.consumers.Len() > 0 {
-			st.overrides = append(st.overrides, newOverride(at, false))
-		}
-		if configs.groups.Len() > 0 {
-			st.overrides = append(st.overrides, newOverride(at, true))
-		}
-	}
-
-	st.overrides = slices.DeleteFunc(st.overrides, func(o override) bool { return o.precedence < basePrecedence })
-	slices.SortFunc(st.overrides, func(a, b override) int { return cmp.Compare(b.precedence, a.precedence) })
-	st.overrides = slices.Compact(st.overrides)
-
-	if s.logOnly && !st.Base.IsLogOnly() {
-		st.Base = nil
-	}
-	return st, st.Base != nil || st.dependsOnConsumer()
-}
-
 // override refers to the configs of consumers, or of groups, at one place.
 type override struct {
 	place
 
-	byGroup    bool
-	precedence int
-}
-
-func newOverride(at scope, byGroup bool) override {
-	if byGroup {
-		at.group = "any"
-	} else {
-		at.consumer = "any"
-	}
-	return override{at.place(), byGroup, at.precedence()}
+	byGroup bool
 }
 
 // configsIn returns the configs by the id of their consumer or group. s may be nil.

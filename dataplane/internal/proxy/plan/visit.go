@@ -3,102 +3,9 @@ package plan
 import (
 	"slices"
 
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 )
-
-// Visit says which of its plugin's steps a step is. Dynamic ordering may put a plugin ahead of the one that
-// identifies the consumer, so a plugin that it moves forward gets a second step for consumers' and groups' configs.
-type Visit uint8
-
-const (
-	// OnlyVisit is the step of a plugin that has no other.
-	OnlyVisit Visit = iota
-	// EarlyVisit is the step at the position that dynamic ordering gives.
-	EarlyVisit
-	// LateVisit follows all the steps that have a higher priority. It runs only if it selects another config.
-	LateVisit
-	// RefusalVisit is a further step of request-termination, for the configs that pick their requests. See addRefusalVisit.
-	RefusalVisit
-)
-
-// isExtra reports whether an earlier or later step of the chain stands for the plugin.
-func (v Visit) isExtra() bool { return v == LateVisit || v == RefusalVisit }
-
-// addRefusalVisit lets a request-termination for a consumer, a group or a condition run before the first plugin that
-// would serve the request, such as aws-lambda. It still runs at its own step, because a plugin in between may set its trigger.
-//
-// A config for all requests keeps its place. Kong's ingress controller, for example, gives one to each route without a backend,
-// and relies on aws-lambda to respond first.
-func (c *Chain) addRefusalVisit() {
-	refusal, serving := -1, -1
-	for i, s := range slices.Backward(c.Steps) {
-		if refusal >= 0 && s.Authenticates() {
-			break // the consumer is not known earlier
-		}
-		switch {
-		case s.endsRequests():
-			refusal = i
-			serving = -1
-		case refusal >= 0 && s.plugin.Traits.Serves:
-			serving = i
-		}
-	}
-	if serving < 0 {
-		return
-	}
-
-	step := c.Steps[refusal]
-	hasCondition := step.Base != nil && step.Base.Condition != nil
-	step.RunsBase = hasCondition && step.Visit != LateVisit && !c.isOrderedAfterServing(&step)
-	if step.RunsBase || step.dependsOnConsumer() {
-		step.Visit = RefusalVisit
-		c.Steps = slices.Insert(c.Steps, serving, step)
-	}
-}
-
-// isOrderedAfterServing reports whether the step's ordering names a plugin of the chain that serves requests.
-func (c *Chain) isOrderedAfterServing(step *Step) bool {
-	o := step.ordering()
-	return o != nil && slices.ContainsFunc(c.Steps, func(s Step) bool {
-		return s.plugin.Traits.Serves && slices.Contains(o.After[entity.OrderedPhase], s.name)
-	})
-}
-
-// withLateVisits returns steps, which are sorted by priority, in the given order.
-func withLateVisits(steps []Step, order []int) []Step {
-	out := make([]Step, 0, len(order))
-	late := map[int][]Step{} // by the position in order that they follow
-	for at, from := range order {
-		s := steps[from]
-		last := at
-		for later := at + 1; later < len(order); later++ {
-			if order[later] < from && s.dependsOnConsumer() {
-				last = later
-				s.BeforeLogin = s.BeforeLogin || steps[order[later]].Authenticates()
-			}
-		}
-
-		if last > at {
-			s.Visit = EarlyVisit
-			again := steps[from]
-			again.Visit = LateVisit
-			late[last] = append(late[last], again)
-		}
-		out = append(out, s)
-		out = append(out, late[at]...)
-	}
-
-	return out
-}
-
-// withoutExtraVisits is for the chain of requests that have no route, and so no consumer.
-func (c *Chain) withoutExtraVisits() Chain {
-	out := *c
-	out.Steps = slices.DeleteFunc(slices.Clone(c.Steps), func(s Step) bool { return s.Visit.isExtra() })
-	return out
-}
 
 // Authenticates reports whether the step's base config is of an authentication plugin.
 func (s *Step) Authenticates() bool { return s.Base != nil && pluginset.Authenticates(s.Base.Plugin) }
@@ -112,6 +19,12 @@ func (c *Chain) FirstLogin() int {
 	return slices.IndexFunc(c.Steps, func(s Step) bool {
 		return s.Base != nil && s.name != blockerPlugin && s.Base.Plugin.Role == pdk.RoleUndeclared
 	})
+}
+
+// RespondsLast reports whether a config waits for the phase Serve on this chain.
+func (c *Chain) RespondsLast(i *Instance) bool {
+	at := slices.IndexFunc(c.Steps, func(s Step) bool { return s.plugin == i.Plugin && s.Runs(i.Stage) })
+	return i.Stage.Responds() && at >= 0 && !c.Steps[at].ServesAtOnce
 }
 
 // EarlyChoices holds what the early visits of one request have selected. It can be reused.

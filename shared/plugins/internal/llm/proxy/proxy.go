@@ -143,7 +143,9 @@ func (p *proxy) access(x *pdk.Exchange) error {
 	r.modelID, r.listsModels = p.modelsRequest(x)
 	if r.listsModels {
 		if models := p.configuredModels(x); len(models) > 0 {
-			return p.serveModels(x, models, r.modelID)
+			id := r.modelID
+			x.Serve = func(x *pdk.Exchange) error { return p.serveModels(x, models, id) }
+			return nil
 		}
 	}
 
