@@ -36,12 +36,15 @@ type Config[T any] struct {
 	Stage Stage
 	// IsGuard is set if the config's job is to refuse requests. For example, a request-termination with the status 200 refuses nobody.
 	IsGuard bool
+	// Leaves is what the config leaves to the keeper of its route; see KeptByPlugins.
+	Leaves Kept
 }
 
 // Describe returns the Config of an entity of a plugin.
 func Describe[T any](value T, p *pdk.Plugin, e *entity.Plugin) *Config[T] {
 	c := &Config[T]{Value: value, Plugin: p, Scope: e.Scope(), LogOnly: e.LogOnly, Traffic: TrafficOfPlugin(e.Protocols), Stage: stageOf(p, e)}
 	c.IsGuard = pluginset.IsGuard(p) && !c.Stage.Responds()
+	c.Leaves = leftBy(p, e, c.Stage)
 
 	if o := e.Ordering; o != nil && !c.Scope.IsPerConsumer() && len(o.Before[entity.OrderedPhase])+len(o.After[entity.OrderedPhase]) > 0 {
 		c.Ordering = o

@@ -266,19 +266,22 @@ func (t *tree) walk(path string, fn func(t *tree, rest string)) {
 
 // eachMatch calls fn for each matching entry, possibly more than once.
 func (t *tree) eachMatch(q *Request, fn func(e *entry)) {
-	t.walk(q.Path, func(t *tree, rest string) {
-		switch t.storage {
-		case storageNone:
-		case storagePlain, storageSingle:
-			if t.single.matches(q, rest) {
-				fn(t.single)
-			}
-		case storageList:
-			t.list.eachMatch(q, rest, fn)
-		case storageIndex:
-			t.extra.index.eachMatch(q, rest, fn)
+	t.walk(q.Path, func(t *tree, rest string) { t.eachOwnMatch(q, rest, fn) })
+}
+
+// eachOwnMatch is eachMatch for the entries that end at this node.
+func (t *tree) eachOwnMatch(q *Request, rest string, fn func(e *entry)) {
+	switch t.storage {
+	case storageNone:
+	case storagePlain, storageSingle:
+		if t.single.matches(q, rest) {
+			fn(t.single)
 		}
-	})
+	case storageList:
+		t.list.eachMatch(q, rest, fn)
+	case storageIndex:
+		t.extra.index.eachMatch(q, rest, fn)
+	}
 }
 
 // mutable returns t if the editor owns it, and otherwise a copy that it owns.
