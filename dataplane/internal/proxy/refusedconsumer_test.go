@@ -42,7 +42,7 @@ func TestNoPluginServesARefusedConsumer(t *testing.T) {
 
 	for _, c := range pluginCases(t) {
 		p := g.plugins.ByName(c.plugin())
-		if p.Name == "key-auth" || p.Traits.EndsRequests || p.Traits.RedirectsClient {
+		if p.Name == "key-auth" || p.Traits.EndsRequests {
 			continue
 		}
 		for setup, configs := range map[string][]string{
@@ -97,9 +97,9 @@ func TestRefusalOfAConsumerLeavesTheRestOfTheChain(t *testing.T) {
 		want []int
 	}{
 		"others are served": {[]string{termination + "," + forConsumer}, []int{451, 451, 200, 200}},
-		"a general config stays the fallback": {
+		"a general config closes the function too": {
 			[]string{termination + "," + forConsumer, `"name":"request-termination"`},
-			[]int{451, 451, 200, 503},
+			[]int{451, 451, 503, 503},
 		},
 		"a general config can be ordered": {
 			[]string{`"name":"request-termination","ordering":{"before":{"access":["*"]}}`},

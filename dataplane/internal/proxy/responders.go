@@ -76,7 +76,8 @@ var errNoResponse = errors.New("it has taken the request, and did not respond")
 
 func (rc *requestContext) respond(r responder) {
 	if rc.x.Exited() {
-		if rc.traced && !r.hasTaken {
+		onlyResponds := r.config.Stage.Responds() || r.config.Phases.Access == nil
+		if rc.traced && onlyResponds {
 			rc.observer.Skip(r.config, "the request had already ended")
 		}
 		return

@@ -131,7 +131,9 @@ func appendStep[T any](steps []Step[T], configs []*Config[T], logOnly bool) []St
 func (s *Step[T]) Authenticates() bool { return s.Base != nil && pluginset.Authenticates(s.Plugin) }
 
 // RespondsLast reports whether the step's base config waits for the phase Serve.
-func (s *Step[T]) RespondsLast() bool { return s.Base != nil && s.Base.Stage.Responds() && !s.ServesAtOnce }
+func (s *Step[T]) RespondsLast() bool {
+	return s.Base != nil && s.Base.Stage.Responds() && !s.ServesAtOnce
+}
 
 // Listed returns one step for each name, in the order in which the base configs decide or respond. A trace has the same order.
 func (c *Chain[T]) Listed() (list []Step[T]) {

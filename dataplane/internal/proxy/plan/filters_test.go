@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/runtimes/hostenv"
 	"github.com/sluice-gateway/sluice/shared/runtimes/wasm"
 )
@@ -13,7 +14,7 @@ import (
 // the route changes, so caching it would leak.
 func TestFilteredChainsAreShared(t *testing.T) {
 	all := new(Chain)
-	p := &Plan{chains: map[chainKey]*Chain{{traffic: requests, space: "w"}: all}}
+	p := &Plan{chains: map[chainKey]*Chain{{traffic: chain.Requests, space: "w"}: all}}
 	chains := newTable(newTableSchema(kinds(t).ByKind("filter_chains")))
 	p.tables = map[string]*table{
 		"filter_chains": chains.withChanges([]change{{"f", &entity.FilterChain{ID: "f", Service: &entity.Ref{ID: "s"}}}}, nil),
