@@ -44,6 +44,9 @@ func (p *Proxy) matchRoute(rc *requestContext, x *pdk.Exchange) bool {
 		}
 	}
 	rc.setRoute(route)
+	if rc.search.IsOnlyPreflight {
+		rc.route = rc.route.ForPreflight()
+	}
 	rc.search.Apply(x, rc.route, p.log)
 	if !x.Exited() {
 		rc.search.FindReadings(rc.plan, x, rc.route)

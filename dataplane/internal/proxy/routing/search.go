@@ -26,6 +26,8 @@ type Search struct {
 	// Query is the request as routes and the conditions of plugins see it.
 	Query router.Request
 	Match router.Match
+	// IsOnlyPreflight is set if the route does not take the request's method, but may respond to it as a CORS preflight.
+	IsOnlyPreflight bool
 	// Readings are the other readings of the request whose routes' guards must decide too.
 	Readings []Reading
 	// Decided counts those whose guards have run.
@@ -53,6 +55,7 @@ func (s *Search) Reset() {
 	s.Listener = nil
 	s.Query.Reset()
 	s.Match.Reset()
+	s.IsOnlyPreflight = false
 	s.Readings = nil
 	s.Decided = 0
 	s.Refused = nil
@@ -70,6 +73,9 @@ func (s *Search) Find(current *plan.Plan, x *pdk.Exchange) (*plan.Route, bool) {
 	route, ok := current.Match(s.Listener, &s.Query, &s.Match)
 	if !ok || filtersOf(route).DecodesRequest() {
 		route, ok = s.rematchDecoded(current, &x.Request, route, ok)
+	}
+	if !ok {
+		return s.findForPreflight(current, &x.Request)
 	}
 	return route, ok
 }
@@ -120,9 +126,6 @@ func (s *Search) Err() error {
 // nearest routes.
 const noRouteReason = "no route matched"
 
-// NoRouteMessage is what the client of a request without a route is told.
-const NoRouteMessage = "no Route matched with those values"
-
 // countAsLost is plan.Former.CountUnmatched for the request or stream.
 func (s *Search) countAsLost(current *plan.Plan, x *pdk.Exchange) string {
 	if x.ID == "" { // in Explain
@@ -160,7 +163,7 @@ func (s *Search) Fail(current *plan.Plan, x *pdk.Exchange, log hclog.Logger) {
 		if former := s.countAsLost(current, x); former != "" {
 			reason = x.Text.Concat(reason, former)
 		}
-		_ = x.WithReason(reason).Fail(status, NoRouteMessage)
+		_ = x.WithReason(reason).Fail(status, plan.NoRouteMessage)
 		return
 	}
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
-	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/relay"
@@ -86,7 +85,7 @@ func (lin *Lineage) asParentOf(x *pdk.Exchange, tool relay.Tool) *parentRequest 
 func (lin *Lineage) ConfineToParent(x *pdk.Exchange, route *plan.Route) {
 	p := lin.parent
 	if route.Workspace != p.workspace {
-		_ = x.WithReason("a subrequest cannot reach a route of another workspace").Fail(http.StatusNotFound, routing.NoRouteMessage)
+		_ = x.WithReason("a subrequest cannot reach a route of another workspace").Fail(http.StatusNotFound, plan.NoRouteMessage)
 		return
 	}
 
