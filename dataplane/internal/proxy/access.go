@@ -21,6 +21,10 @@ func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 		redact.CollectPresented(x)
 	}
 
+	if rc.plan.HasVouchedHeaders() && rc.route.Service != nil {
+		rc.vouched.BeforeAccess(&x.Request.Header, rc.plan, rc.route)
+	}
+
 	p.traffic.BeginPending(&rc.traffic, x, rc.route)
 	rc.share.Admit(x, &p.gate, rc.route.Service)
 	if rc.search.MayHaveReadings() {
@@ -47,6 +51,7 @@ func (rc *requestContext) runAccessPhase() {
 // endAccess runs what waits for the route's guards: those of other readings, the phase Serve, and the caches.
 func (rc *requestContext) endAccess() {
 	rc.guardAfterAccess()
+	rc.vouched.AfterAccess(&rc.x.Request.Header)
 	if len(rc.responders) > 0 {
 		rc.runServePhase()
 	}

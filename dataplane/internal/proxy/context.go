@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/diagnose"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/explain"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/forward"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/headers"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/loop"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/observe"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
@@ -70,6 +71,8 @@ type requestState struct {
 	afterAccess func() func()
 	// taker is the config that has taken the request, or nil; see pdk.Exchange.Serve.
 	taker *plan.Instance
+	// vouched removes the headers that only plugins may send to the backend.
+	vouched headers.Vouched
 	// reroute is nil unless a plugin has handed the request to another route.
 	reroute *reroute
 	// access is nil unless the request is authenticated.

@@ -38,6 +38,9 @@ func (rc *requestContext) adopt(ctx context.Context, x *pdk.Exchange) {
 	redact.Inherit(x, rc.x, rc.currentPlan().ToolSecrets(rc.x.Workspace))
 	child.lookup.Inherit(x, &rc.lookup, &rc.x.Request, relay.ToolOf(ctx))
 	x.InheritVerified(rc.x)
+	if rc.currentPlan().HasVouchedHeaders() {
+		child.vouched.Inherit(&x.Request.Header, &rc.x.Request.Header, relay.ToolOf(ctx).Headers)
+	}
 	child.lineage = rc.lineage.Child(ctx, rc.x)
 }
 

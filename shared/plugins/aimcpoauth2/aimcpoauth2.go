@@ -70,7 +70,8 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{config: c, log: env.Logger().With("plugin_id", env.PluginID()), metadata: m, cache: idp.SharedCache[identity](env)}
 	p.scope = p.scope.With(key)
 	p.providers, err = newProviders(env, &c)
-	return pdk.Phases{Access: p.access, HeaderFilter: m.completeChallenges, Login: p.login()}, err
+	login := p.login()
+	return pdk.Phases{Access: p.access, HeaderFilter: m.completeChallenges, Login: login, Vouches: login.Writes}, err
 }
 
 func (p *plugin) login() *pdk.Login {

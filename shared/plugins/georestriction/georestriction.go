@@ -68,7 +68,7 @@ type plugin struct {
 
 func build(_ pdk.Env, c config) (pdk.Phases, error) {
 	p := &plugin{config: c, allow: codeSet(c.Allow), deny: codeSet(c.Deny)}
-	return pdk.Phases{Access: p.access, Preread: p.access}, nil
+	return pdk.Phases{Access: p.access, Preread: p.access, Vouches: []string{countryHeader}}, nil
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {

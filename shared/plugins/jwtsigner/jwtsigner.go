@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/tidwall/gjson"
@@ -104,7 +105,8 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	for _, k := range p.kinds {
 		login.Reads = append(login.Reads, k.verifier.Header.name)
 	}
-	return pdk.Phases{Access: p.access, Login: login}, nil
+	vouches := slices.DeleteFunc(slices.Clone(p.reserved), func(name string) bool { return auth.MatchesHeader(name, login.Reads...) })
+	return pdk.Phases{Access: p.access, Login: login, Vouches: vouches}, nil
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {

@@ -27,6 +27,8 @@ const (
 	verdictLifetime = 5 * time.Second
 )
 
+var certificateHeaders = []string{headerVerify, headerSubject, headerIssuer, headerCertificate}
+
 var (
 	verifyModes = map[string]tls.ClientAuthType{
 		"on":             tls.RequireAndVerifyClientCert,
@@ -93,7 +95,7 @@ func (c *clientVerifier) verify(chain []*x509.Certificate) (verdict, error) {
 // checkClient verifies the certificate for each request, whichever host the handshake was for.
 func (p *plugin) checkClient(x *pdk.Exchange) error {
 	if p.VerifyClient != "" {
-		auth.StripHeaders(x, headerVerify, headerSubject, headerIssuer, headerCertificate)
+		auth.StripHeaders(x, certificateHeaders...)
 	}
 	if p.clients == nil {
 		return nil

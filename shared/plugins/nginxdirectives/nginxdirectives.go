@@ -125,6 +125,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if c.VerifyClient == "" || c.VerifyClient == "off" {
 		return phases, nil
 	}
+	phases.Vouches = certificateHeaders
 	phases.ClientCertificate = &pdk.CertificateRequest{CAs: c.NamedCAs}
 	var err error
 	p.clients, err = newClientVerifier(c.clientConfig)

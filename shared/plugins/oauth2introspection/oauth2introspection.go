@@ -91,7 +91,7 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	server.Keepalive = c.Keepalive > 0
 	server.IdleTimeout = time.Duration(c.Keepalive) * time.Millisecond
 	p.provider, err = idp.Shared(env, server)
-	phases := pdk.Phases{Access: p.access}
+	phases := pdk.Phases{Access: p.access, Vouches: p.claimHeaders}
 	if !c.IntrospectRequest {
 		phases.Login = &pdk.Login{Reads: []string{"Authorization", tokenArgument}, Writes: p.claimHeaders, Yields: c.Anonymous != ""}
 	}

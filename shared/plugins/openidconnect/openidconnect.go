@@ -124,7 +124,7 @@ func (p *plugin) configure(env pdk.Env, raw json.RawMessage) (pdk.Phases, error)
 		return pdk.Phases{}, err
 	}
 
-	phases := pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, Login: p.subrequestLogin()}
+	phases := pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, Login: p.subrequestLogin(), Vouches: p.reserved}
 	if p.ProofMTLS != "off" {
 		phases.ClientCertificate = &pdk.CertificateRequest{}
 	}

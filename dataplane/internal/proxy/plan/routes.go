@@ -26,6 +26,7 @@ func (n *buildState) buildRoutes(p *Plan, services map[string]struct{}) {
 		}
 	}
 	n.indexGuards(p, affected)
+	n.indexVouchedHeaders(p, affected)
 }
 
 // isRoute reports whether c creates or updates a route for the given kind of traffic.

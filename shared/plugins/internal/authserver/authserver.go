@@ -55,7 +55,7 @@ func Build(env pdk.Env, c Config) (pdk.Phases, error) {
 	p := New(env, "forward-auth", c)
 	p.variables = variables
 	p.cookieSlot = env.Slot()
-	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter}, nil
+	return pdk.Phases{Access: p.access, HeaderFilter: p.headerFilter, Vouches: c.UpstreamHeaders}, nil
 }
 
 // New sets up the client of a server, whose health is reported as a dependency of the given kind.
