@@ -126,10 +126,7 @@ func (x *index) unreachedLiterals(s *summary) (list []finding) {
 	}
 
 	isReached := func(l condition.Literal) bool {
-		return slices.ContainsFunc(routes, func(user *summary) bool {
-			route := x.entities[ref{kindRoutes, user.route}]
-			return route == nil || route.match == nil || route.match.MayGet(l)
-		})
+		return slices.ContainsFunc(routes, func(user *summary) bool { return x.takeovers.MayGet(user.route, l) })
 	}
 	for _, field := range []string{"http.path", "http.host", "http.method"} {
 		first := slices.IndexFunc(s.requestLiterals, func(l condition.Literal) bool { return l.Field == field })

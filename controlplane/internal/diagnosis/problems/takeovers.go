@@ -54,7 +54,7 @@ func (c *Checker) inspectMatch(s *summary, o schema.Object) {
 	if headers, ok := o["headers"].(schema.Object); ok {
 		r.Headers = map[string][]string{}
 		for name, values := range headers {
-			r.Headers[strings.Clone(name)] = texts(values)
+			r.Headers[strings.Clone(strings.ToLower(name))] = texts(values)
 		}
 	}
 

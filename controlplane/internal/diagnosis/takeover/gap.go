@@ -23,30 +23,32 @@ var writingMethods = []string{"DELETE", "PUT", "PATCH", "POST"}
 
 // mayHaveGaps leaves out regular expressions and expressions, which say exactly what they are meant to match.
 func (p *path) mayHaveGaps() bool {
-	isPrefix := !p.Regex && p.route.program == nil && p.sample != "/"
-	isNarrowed := len(p.hosts)+len(p.route.methods) > 0
-	isPreflight := slices.Equal(p.route.methods, []string{"OPTIONS"})
+	r := p.route
+	isPrefix := !p.text.Regex && r.Expression == "" && p.sample != "/"
+	isNarrowed := len(r.Hosts)+len(r.Methods) > 0
+	isPreflight := slices.Equal(r.Methods, []string{"OPTIONS"})
 	return isPrefix && isNarrowed && !isPreflight
 }
 
 // gaps yields requests that each differ in one way from one that the path matches.
 func (p *path) gaps() iter.Seq2[Gap, request] {
 	return func(yield func(Gap, request) bool) {
-		matched := p.typicalRequest()
-		if len(p.hosts) > 0 && !yield(OtherHost, matched) {
+		r := p.route
+		q, _ := sharedConditions(p, p)
+		q.host = otherHost
+		q.method = "GET"
+		if i := slices.IndexFunc(r.Methods, func(method string) bool { return method != "OPTIONS" }); i >= 0 {
+			q.method = r.Methods[i]
+		}
+		if len(r.Hosts) > 0 && !yield(OtherHost, q) {
 			return
 		}
 
-		hosts := p.hosts[:min(len(p.hosts), maxRequests)]
-		if len(hosts) == 0 {
-			hosts = anyHost
-		}
-		takesReads := slices.Contains(p.route.methods, "GET")
-		for _, host := range hosts {
-			matched.host = withoutWildcard(host)
-			q := matched
+		takesReads := slices.Contains(r.Methods, "GET")
+		for _, host := range orElse(r.Hosts[:min(len(r.Hosts), maxRequests)], anyHost) {
+			q.host = withoutWildcard(host)
 			for _, q.method = range writingMethods {
-				if takesReads && !slices.Contains(p.route.methods, q.method) && !yield(OtherMethod, q) {
+				if takesReads && !slices.Contains(r.Methods, q.method) && !yield(OtherMethod, q) {
 					return
 				}
 			}
@@ -54,73 +56,29 @@ func (p *path) gaps() iter.Seq2[Gap, request] {
 	}
 }
 
-// typicalRequest returns a request for otherHost that meets the path's other conditions.
-func (p *path) typicalRequest() request {
-	r := p.route
-	q := request{scheme: r.protocols[0], method: "GET", host: otherHost, path: p.sample, listener: orDefault(r.listeners)[0]}
-	if i := slices.IndexFunc(r.methods, func(method string) bool { return method != "OPTIONS" }); i >= 0 {
-		q.method = r.methods[i]
-	}
-	if len(r.snis) > 0 {
-		q.sni = withoutWildcard(r.snis[0])
-	}
-	if len(r.headers) > 0 {
-		q.headers = map[string]string{}
-	}
-	for name, values := range r.headers {
-		if len(values) > 0 {
-			q.headers[name] = values[0]
-		}
-	}
-	return q
-}
-
 // judgeGaps adds the requests that own leaves to a route with a broader path. Another route for its path is an exception.
-func (t *Table) judgeGaps(own *entry, c *contest) {
-	if !own.mayHaveGaps {
-		return
-	}
-
-	ownPath := strings.TrimSuffix(own.path.sample, "/")
-	for gap, q := range own.path.gaps() {
-		winner := t.winnerBeside(own, q)
-		if winner == nil || own.path.route.matchesAt(q, q.path) {
+func (t *Table) judgeGaps(own *path, c *contest) {
+	ownPath := strings.TrimSuffix(own.sample, "/")
+	for gap, q := range own.gaps() {
+		winner := t.winner(own.scope, q)
+		if winner == nil || strings.HasPrefix(winner.sample, ownPath) {
 			continue
 		}
-		if !strings.HasPrefix(winner.sample, ownPath) && winner.route.matchesAt(q, winner.sample) {
-			t.addLosses(c, Loss{Path: q.path, Method: q.method, Gap: gap, own: own.path, rival: winner})
+		if !own.route.matchesAt(q, q.path) && winner.route.matchesAt(q, winner.sample) {
+			c.add(Loss{Path: q.path, Method: q.method, Gap: gap, own: own, rival: winner})
 		}
 	}
 }
 
-// winnerBeside returns the path that the router chooses for a request if the route of own is left out, or nil.
-func (t *Table) winnerBeside(own *entry, q request) (winner *path) {
-	for paths := range t.candidates(own, q) {
-		for p := range paths {
-			if winner != nil && p.compareWithID(winner) <= 0 {
-				break
-			}
-			if p.route != own.path.route && p.matches(q) {
-				winner = p
-			}
+// matchesGapOf reports whether p can take a request that own leaves.
+func (p *path) matchesGapOf(own *path) bool {
+	if !p.MatchesPath(own.sample) {
+		return false
+	}
+	for _, q := range own.gaps() {
+		if p.matches(q) {
+			return true
 		}
 	}
-	return winner
-}
-
-// markGaps adds the routes of which e matches a gap.
-func (t *Table) markGaps(e *entry, stale map[string]bool) {
-	entries := t.entries[e.path.route.workspace]
-	for i := range entries {
-		own := &entries[i]
-		if !own.mayHaveGaps || !e.mayMatch(own) || !strings.HasPrefix(own.path.sample, e.path.start) {
-			continue
-		}
-		for _, q := range own.path.gaps() {
-			if e.path.matches(q) {
-				stale[own.path.route.id] = true
-				break
-			}
-		}
-	}
+	return false
 }

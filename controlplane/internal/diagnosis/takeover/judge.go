@@ -1,145 +1,163 @@
 package takeover
 
-import "slices"
+import (
+	"slices"
 
-// judge compares a route with those that outrank it.
-func (t *Table) judge(id string) {
-	var c contest
-	var rivals []*Route
-	served := t.routes[id]
-	owned := served.entries()
-	for _, own := range owned {
-		entries, start, end := t.rankBounds(&own)
-		if own.isOrderedByLength() {
-			end = start
-		}
+	"github.com/sluice-gateway/sluice/shared/match/router"
+)
 
-		hasOnlyPaths := served.Route.hasOnlyPaths()
-		candidates := entries[:min(end, maxScanned)]
-		for i := range candidates {
-			other := &candidates[i]
-			if !other.mayMatch(&own) || other.backends&own.backends == 0 {
-				continue
-			}
-			if hasOnlyPaths && other.text == own.text {
-				continue // an exception, of which a catch-all route can have one for each host
-			}
+// contest is the result for a path. A rival is a broader path to the same backend that outranks it or ties with it.
+type contest struct {
+	losses []Loss
+	// requests are those that the rivals match. With cutoff, they tell which changes of other routes cannot matter.
+	requests []request
+	// cutoff is the entry at which maxRivals ended the search, or nil.
+	cutoff *entry
+}
 
-			isKnown := slices.Contains(rivals, other.path.route)
-			if !isKnown && len(rivals) == maxRivals {
-				c.scanOf(own.path).cutoff = new(*other)
-				break
-			}
-			isRival := t.compare(&own, other, &c)
-			if isRival && !isKnown {
-				rivals = append(rivals, other.path.route)
-				c.involved = append(c.involved, other.path.route.id)
-			}
+// judgeAll rebuilds t.entries and t.contests.
+func (t *Table) judgeAll() {
+	clear(t.entries)
+	clear(t.contests)
+	for _, r := range t.routes {
+		for _, e := range r.entries {
+			t.entries[e.path.scope] = append(t.entries[e.path.scope], e)
 		}
 	}
 
-	for _, own := range owned {
-		t.judgeGaps(&own, &c)
-	}
-
-	if len(rivals)+len(c.losses) == 0 {
-		delete(t.contests, id)
-	} else {
-		t.contests[id] = c
+	for _, entries := range t.entries {
+		slices.SortFunc(entries, compareEntries)
+		for i := range entries {
+			t.judge(&entries[i])
+		}
 	}
 }
 
-// compare reports whether other is a broader rival of own, and adds the outcome to c.
-func (t *Table) compare(own, other *entry, c *contest) (isRival bool) {
-	a, b := own.path, other.path
-	isTwin := own.rank == other.rank && a.RoutePath == b.RoutePath
-	if isTwin || a.route == b.route || b.compare(a) < 0 || !b.matchesPath(a.sample) {
-		return false
+// judge finds the losses of a path.
+func (t *Table) judge(own *entry) {
+	var c contest
+	var rivals []*route
+	entries := t.entries[own.path.scope]
+	lowest := own.lowestRival()
+	hasOnlyPaths := own.path.route.hasOnlyPaths()
+	for i := range min(len(entries), maxScanned) {
+		other := &entries[i]
+		if other.rank < lowest {
+			break
+		}
+		if !other.mayMatch(own) || other.backends&own.backends == 0 {
+			continue
+		}
+		if hasOnlyPaths && other.text == own.text {
+			continue // an exception, of which a catch-all route can have one for each host
+		}
+
+		isKnown := slices.Contains(rivals, other.path.route)
+		if !isKnown && len(rivals) == maxRivals {
+			c.cutoff = new(*other)
+			break
+		}
+		isRival := t.compare(own.path, other.path, &c)
+		if isRival && !isKnown {
+			rivals = append(rivals, other.path.route)
+		}
 	}
-	if !t.sharesBackend(a, b) {
+
+	if own.mayHaveGaps {
+		t.judgeGaps(own.path, &c)
+	}
+	if len(rivals)+len(c.losses) == 0 {
+		delete(t.contests, own.path)
+	} else {
+		t.contests[own.path] = new(c)
+	}
+}
+
+// compare reports whether other is a rival of own, and adds the outcome to c.
+func (t *Table) compare(own, other *path, c *contest) (isRival bool) {
+	isTwin := own.Rank == other.Rank && own.text == other.text
+	if isTwin || own.route == other.route || !other.MatchesPath(own.sample) || other.compare(own) < 0 || !other.route.reaches(own.route) {
 		return false
 	}
 
-	for q := range sharedRequests(a, b) {
-		if !isBroader(b, a, q) {
+	for q := range sharedRequests(own, other) {
+		if !isBroader(other, own, q) {
 			continue
 		}
 		isRival = true
-		s := c.scanOf(a)
-		s.requests = append(s.requests, q)
+		c.requests = append(c.requests, q)
 
-		ahead := t.strongestBeside(other, own, q)
-		if ahead == nil {
-			t.addLosses(c, Loss{Path: q.path, own: a, rival: b})
-			return true
-		}
-		if !slices.Contains(c.involved, ahead.route.id) {
-			c.involved = append(c.involved, ahead.route.id)
-		}
-		if ahead.compare(b) == 0 {
-			t.addLosses(c, Loss{Path: q.path, Tied: true, own: a, rival: b})
-			return true
+		winner := t.winner(own.scope, q)
+		if winner != nil && (winner.route == other.route || winner.compare(other) == 0) {
+			isTied := winner.route != other.route || winner.compare(own) == 0
+			c.add(Loss{Path: q.path, Tied: isTied, own: own, rival: other})
+			break
 		}
 	}
 	return isRival
 }
 
-// sharesBackend reports whether a backend of other reaches one of own.
-func (t *Table) sharesBackend(own, other *path) bool {
-	return slices.ContainsFunc(t.routes[other.route.id].Backends, func(b Backend) bool {
-		return slices.ContainsFunc(t.routes[own.route.id].Backends, b.reaches)
+// winner returns the path that the router chooses for a request, or nil.
+func (t *Table) winner(at scope, q request) *path {
+	var m router.Match
+	if !t.routers[at].Match(q.forRouter(), &m) {
+		return nil
+	}
+
+	entries := t.routes[m.Route().ID].entries
+	i := slices.IndexFunc(entries, func(e entry) bool { return e.path.Won(&m) })
+	return entries[max(i, 0)].path // the alternatives past maxAnchors have the rank of the first
+}
+
+// reaches reports whether a backend of r reaches one of other.
+func (r *route) reaches(other *route) bool {
+	return slices.ContainsFunc(r.backends, func(a Backend) bool {
+		return slices.ContainsFunc(other.backends, func(b Backend) bool { return a.Reaches(b.Backend) })
 	})
 }
 
-// addLosses records a loss for each backend of its route that a backend of its rival reaches.
-func (t *Table) addLosses(c *contest, l Loss) {
-	l.To = l.rival.route.id
-	for _, a := range t.routes[l.own.route.id].Backends {
-		for _, b := range t.routes[l.To].Backends {
-			if b.reaches(a) {
-				l.Service = a.Service
-				l.ToService = b.Service
-				c.add(l)
-			}
-		}
-	}
-}
-
-// add keeps one loss for each pair of routes and services.
+// add records a loss for each backend of its route that a backend of its rival reaches.
 func (c *contest) add(l Loss) {
-	i := slices.IndexFunc(c.losses, func(known Loss) bool {
-		return known.To == l.To && known.Service == l.Service && known.ToService == l.ToService
-	})
-	switch {
-	case i < 0:
-		c.losses = append(c.losses, l)
-	case c.losses[i].Tied && !l.Tied && l.Gap == NoGap:
-		c.losses[i] = l
-	}
-}
-
-// strongestBeside returns a path that gets a request for the sample of own ahead of rival, or else one of another
-// route that ties with it, or nil.
-func (t *Table) strongestBeside(rival, own *entry, q request) (tied *path) {
-	ties := 0
-	for paths := range t.candidates(own, q) {
-		for p := range paths {
-			order := p.compare(rival.path)
-			if order == 0 {
-				ties++
-			}
-			if order < 0 || (order == 0 && ties > maxTies) {
-				break
-			}
-
-			switch {
-			case p.route == rival.path.route || !p.matches(q):
-			case order > 0:
-				return p
-			case tied == nil:
-				tied = p
+	l.To = l.rival.route.ID
+	for _, a := range l.own.route.backends {
+		for _, b := range l.rival.route.backends {
+			l.Service = a.Service
+			l.ToService = b.Service
+			isKnown := slices.ContainsFunc(c.losses, func(known Loss) bool {
+				return known.rival == l.rival && known.Service == l.Service && known.ToService == l.ToService
+			})
+			if b.Reaches(a.Backend) && !isKnown {
+				c.losses = append(c.losses, l)
 			}
 		}
 	}
-	return tied
+}
+
+// markAffected adds the paths whose result can change if e comes or goes: it matches one of their requests, or is a rival.
+func (t *Table) markAffected(e *entry, stale map[*path]entry) {
+	entries := t.entries[e.path.scope]
+	hasContests := len(t.contests) > 0
+	for i := range entries {
+		own := &entries[i]
+		if !e.mayMatch(own) {
+			continue
+		}
+		if own.mayHaveGaps && e.path.matchesGapOf(own.path) {
+			stale[own.path] = *own
+			continue
+		}
+
+		mayBeRival := e.backends&own.backends != 0
+		if e.rank < own.rank || (!mayBeRival && !hasContests) || e.rank < own.lowestRival() {
+			continue
+		}
+		last := t.contests[own.path]
+		if last != nil && last.cutoff != nil && compareEntries(*e, *last.cutoff) > 0 {
+			mayBeRival = false
+		}
+		takesRequest := last != nil && slices.ContainsFunc(last.requests, e.path.matches)
+		if takesRequest || (mayBeRival && t.compare(own.path, e.path, &contest{})) {
+			stale[own.path] = *own
+		}
+	}
 }

@@ -18,25 +18,25 @@ type Needs struct {
 // Needs compares the routes of a loss. With the broader route's conditions, a copy is at least its equal, and the paths decide.
 func (l Loss) Needs() (n Needs) {
 	own, rival := l.own.route, l.rival.route
-	if own.program != nil || rival.program != nil {
+	if own.Expression != "" || rival.Expression != "" {
 		return Needs{Expression: true}
 	}
 
-	hasExactHosts := len(own.hosts) > 0 && !slices.ContainsFunc(own.hosts, func(host string) bool { return strings.Contains(host, "*") })
-	if len(rival.hosts) > 0 && !hasExactHosts && !slices.Equal(own.hosts, rival.hosts) {
+	hasExactHosts := len(own.Hosts) > 0 && !slices.ContainsFunc(own.Hosts, func(host string) bool { return strings.Contains(host, "*") })
+	if len(rival.Hosts) > 0 && !hasExactHosts && !slices.Equal(own.Hosts, rival.Hosts) {
 		n.Conditions = append(n.Conditions, "hosts")
 	}
-	if len(rival.methods) > 0 && len(own.methods) == 0 {
+	if len(rival.Methods) > 0 && len(own.Methods) == 0 {
 		n.Conditions = append(n.Conditions, "methods")
 	}
-	if len(rival.headers) > len(own.headers) {
+	if len(rival.Headers) > len(own.Headers) {
 		n.Conditions = append(n.Conditions, "headers")
 	}
-	if len(rival.snis) > 0 && len(own.snis) == 0 {
+	if len(rival.SNIs) > 0 && len(own.SNIs) == 0 {
 		n.Conditions = append(n.Conditions, "snis")
 	}
 
-	winsByPath := !l.rival.Regex && (l.own.Regex || len(l.own.Text) > len(l.rival.Text))
+	winsByPath := !l.rival.text.Regex && (l.own.text.Regex || len(l.own.text.Text) > len(l.rival.text.Text))
 	n.Regex = !winsByPath
 	return n
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/match/expression"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -22,9 +23,7 @@ const (
 // request is a made-up request.
 type request struct {
 	scheme, method, host, sni, path string
-	// listener is "" for proxy_listen.
-	listener string
-	headers  map[string]string
+	header                          *pdk.Header
 }
 
 // The values that are tried if no route has the condition.
@@ -34,19 +33,41 @@ var (
 	unnamed   = []string{""}
 )
 
+func (q request) forRouter() *router.Request {
+	name, port := expression.NormalizeHost(nil, strings.ToLower(q.host))
+	return &router.Request{
+		Protocol:   q.scheme,
+		SNI:        q.sni,
+		Method:     q.method,
+		Host:       name,
+		HostHeader: q.host,
+		Port:       port,
+		HostPort:   port,
+		Path:       q.path,
+		Header:     q.header,
+	}
+}
+
+func (p *path) matches(q request) bool { return p.MatchesPath(q.path) && p.Matches(q.forRouter()) }
+
 // sharedRequests yields requests for the sample of own that both paths match. It leaves out OPTIONS, because a
 // route for preflight requests is meant to take them from guarded routes.
 func sharedRequests(own, other *path) iter.Seq[request] {
 	return func(yield func(request) bool) {
-		q, ok := sharedConditions(own.route, other.route)
+		hosts := common(own.Hosts(), other.Hosts(), anyHost, func(host string) bool {
+			return own.MatchesHost(strings.ToLower(host)) && other.MatchesHost(strings.ToLower(host))
+		})
+		if len(hosts) == 0 {
+			return
+		}
+		q, ok := sharedConditions(own, other)
 		if !ok {
 			return
 		}
-		q.path = own.sample
 
 		count := 0
-		methods := common(own.route.methods, other.route.methods, slices.Contains, anyMethod)
-		for _, host := range common(own.hosts, other.hosts, hasHost, anyHost) {
+		methods := commonTexts(own.route.Methods, other.route.Methods, anyMethod)
+		for _, host := range hosts {
 			for _, method := range methods {
 				q.host = withoutWildcard(host)
 				q.method = method
@@ -62,132 +83,112 @@ func sharedRequests(own, other *path) iter.Seq[request] {
 	}
 }
 
-// sharedConditions returns a request without a method, host or path that two routes both accept.
-func sharedConditions(a, b *Route) (q request, ok bool) {
-	schemes := common(a.protocols, b.protocols, slices.Contains, nil)
-	listeners := common(orDefault(a.listeners), orDefault(b.listeners), slices.Contains, nil)
-	snis := common(a.snis, b.snis, hasHost, unnamed)
-	if len(schemes) == 0 || len(listeners) == 0 || len(snis) == 0 {
+// sharedConditions returns a request for the sample of own, without a method or host, that both routes may accept.
+func sharedConditions(own, other *path) (q request, ok bool) {
+	a, b := own.route, other.route
+	q.path = own.sample
+	switch {
+	case a.serves("https", "grpcs", "wss") && b.serves("https", "grpcs", "wss"):
+		q.scheme = "https"
+	case a.serves("http", "grpc", "ws") && b.serves("http", "grpc", "ws"):
+		q.scheme = "http"
+	default:
 		return q, false
 	}
 
-	q = request{scheme: schemes[0], sni: withoutWildcard(snis[0]), listener: listeners[0]}
-	if len(a.headers)+len(b.headers) == 0 {
+	snis := common(a.SNIs, b.SNIs, unnamed, func(name string) bool { return own.MatchesSNI(name) && other.MatchesSNI(name) })
+	if len(snis) == 0 {
+		return q, false
+	}
+	q.sni = withoutWildcard(snis[0])
+
+	if len(a.Headers)+len(b.Headers) == 0 {
 		return q, true
 	}
-
-	q.headers = map[string]string{}
-	for _, name := range slices.Concat(slices.Collect(maps.Keys(a.headers)), slices.Collect(maps.Keys(b.headers))) {
-		values := common(a.headers[name], b.headers[name], slices.Contains, nil)
-		if len(values) == 0 {
-			return q, false
+	q.header = &pdk.Header{}
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(a.Headers)), slices.Collect(maps.Keys(b.Headers))) {
+		values := orElse(commonTexts(a.Headers[name], b.Headers[name], nil), orElse(a.Headers[name], unnamed))
+		value, isRegex := strings.CutPrefix(values[0], "~*")
+		if isRegex {
+			value, _ = sampleOf(value)
 		}
-		q.headers[name] = values[0]
+		q.header.Set(name, value)
 	}
 	return q, true
 }
 
+func (r *Route) serves(protocols ...string) bool {
+	return len(r.Protocols) == 0 || slices.ContainsFunc(r.Protocols, func(p string) bool { return slices.Contains(protocols, p) })
+}
+
 func withoutWildcard(host string) string { return strings.Replace(host, "*", filler, 1) }
 
-func orDefault(listeners []string) []string {
-	if len(listeners) == 0 {
-		return unnamed
+func orElse(list, otherwise []string) []string {
+	if len(list) == 0 {
+		return otherwise
 	}
-	return listeners
+	return list
 }
 
 // common returns values that two conditions both accept, or unconditional if both are empty and so accept all.
-func common(a, b []string, has func([]string, string) bool, unconditional []string) (values []string) {
-	triedA, triedB := a[:min(len(a), maxValues)], b[:min(len(b), maxValues)]
-	switch {
-	case len(a)+len(b) == 0:
-		return unconditional
-	case len(a) == 0:
-		return triedB
-	case len(b) == 0, slices.Equal(triedA, triedB):
-		return triedA
+func common(a, b, unconditional []string, bothAccept func(string) bool) (values []string) {
+	a, b = a[:min(len(a), maxValues)], b[:min(len(b), maxValues)]
+	if len(a) == 0 || len(b) == 0 || slices.Equal(a, b) {
+		return orElse(a, orElse(b, unconditional))
 	}
 
-	for _, value := range slices.Concat(triedA, triedB) {
-		if accepts(a, value, has) && accepts(b, value, has) && !slices.Contains(values, value) {
+	for _, value := range slices.Concat(a, b) {
+		if bothAccept(value) && !slices.Contains(values, value) {
 			values = append(values, value)
 		}
 	}
 	return values
 }
 
-func accepts(condition []string, value string, has func([]string, string) bool) bool {
-	return len(condition) == 0 || has(condition, value)
-}
-
-// matches reports whether the router would consider a path for a request.
-func (p *path) matches(q request) bool {
-	r := p.route
-	if !p.matchesPath(q.path) || !accepts(p.hosts, q.host, hasHost) || !accepts(r.methods, q.method, slices.Contains) {
-		return false
-	}
-	if !slices.Contains(orDefault(r.listeners), q.listener) {
-		return false
-	}
-
-	// A route for https matches plain HTTP too, in order to redirect it.
-	if q.scheme == "https" {
-		refusesScheme := r.checksProtocol && !slices.Contains(r.protocols, q.scheme)
-		if refusesScheme || !accepts(r.snis, q.sni, hasHost) {
-			return false
-		}
-	}
-
-	for name, values := range r.headers {
-		if value, isSent := q.headers[name]; !isSent || !slices.Contains(values, value) {
-			return false
-		}
-	}
-	return r.program == nil || q.satisfies(r.program())
-}
-
-// matchesAt reports whether a route matches a request if that has another path.
-func (r *Route) matchesAt(q request, requested string) bool {
-	q.path = requested
-	return slices.ContainsFunc(r.paths, func(p *path) bool { return p.matches(q) })
-}
-
-func (q request) satisfies(program *expression.Program) bool {
-	var header pdk.Header
-	for name, value := range q.headers {
-		header.Add(name, value)
-	}
-	host, port := expression.SplitHost(q.host)
-	ok, _ := program.Eval(&expression.Request{ // at the step limit, no route gets the request
-		Protocol:   q.scheme,
-		SNI:        q.sni,
-		Method:     q.method,
-		Host:       host,
-		HostHeader: q.host,
-		Port:       port,
-		Path:       q.path,
-		Header:     &header,
-	}, nil)
-	return ok
+// commonTexts is common for conditions without wildcards.
+func commonTexts(a, b, unconditional []string) []string {
+	return common(a, b, unconditional, func(value string) bool { return slices.Contains(a, value) && slices.Contains(b, value) })
 }
 
 // isBroader reports whether other, which matches a request for the sample of own, is no exception to own.
 // An open /admin/health, ~/admin$, or /admin for one host are exceptions to /admin. An open / for one host is not.
 func isBroader(other, own *path, q request) bool {
-	below := strings.TrimSuffix(own.sample, "/") + "/" + filler + "/" + filler + "/" + filler
-	ownsBelow := own.route.matchesAt(q, below)
-	takesBelow := other.route.matchesAt(q, below)
-
 	if other.route.matchesAt(q, other.sample) && !own.route.matchesAt(q, other.sample) {
-		onlyTakesIndex := ownsBelow && !takesBelow && strings.HasPrefix(own.sample, other.sample) // as ~/docs/?$ does of /docs/
+		onlyTakesIndex := strings.HasPrefix(own.sample, other.sample) && // as ~/docs/?$ does of /docs/
+			!other.route.matchesAt(q, own.below()) && own.route.matchesAt(q, own.below())
 		return !onlyTakesIndex
 	}
 
 	// The paths are alike, so the other conditions decide.
-	if own.route.program != nil || other.route.program != nil {
+	if own.route.Expression != "" || other.route.Expression != "" {
 		return false
 	}
-	takesAll := own.RoutePath == other.RoutePath || (ownsBelow && takesBelow)
-	isNarrower := other.route.isWithin(own.route) && !own.route.isWithin(other.route)
+	takesAll := own.text == other.text || (own.route.matchesAt(q, own.below()) && other.route.matchesAt(q, own.below()))
+	isNarrower := other.isWithin(own) && !own.isWithin(other)
 	return takesAll && !isNarrower
+}
+
+// below returns a request path well below the sample.
+func (p *path) below() string {
+	return strings.TrimSuffix(p.sample, "/") + "/" + filler + "/" + filler + "/" + filler
+}
+
+// isWithin reports whether other accepts all that p does, apart from paths. Neither may have an expression.
+func (p *path) isWithin(other *path) bool {
+	inner, outer := p.route, other.route
+	for name, values := range outer.Headers {
+		if !isSubset(inner.Headers[name], values, func(value string) bool { return slices.Contains(values, value) }) {
+			return false
+		}
+	}
+	return isSubset(inner.Hosts, outer.Hosts, other.MatchesHost) && isSubset(inner.SNIs, outer.SNIs, other.MatchesSNI) &&
+		isSubset(inner.Methods, outer.Methods, func(method string) bool { return slices.Contains(outer.Methods, method) })
+}
+
+// isSubset compares two conditions, of which an empty one accepts everything.
+func isSubset(inner, outer []string, outerAccepts func(string) bool) bool {
+	if len(outer) == 0 {
+		return true
+	}
+	return len(inner) > 0 && !slices.ContainsFunc(inner, func(value string) bool { return !outerAccepts(value) })
 }

@@ -2,253 +2,166 @@ package takeover
 
 import (
 	"cmp"
+	"hash/maphash"
+	"math"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
-	"github.com/sluice-gateway/sluice/shared/match/routerank"
-	"github.com/sluice-gateway/sluice/shared/schema"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // maxAnchors bounds the alternatives of an expression that are compared.
 const maxAnchors = 16
 
-// Route is a route prepared for comparison. It is immutable.
+// Route has the conditions of a route. It is immutable.
 type Route struct {
-	id, workspace                       string
-	protocols, methods, snis, listeners []string
-	hosts                               []string
-	// headers has names and values in lower case. A regular expression counts as one literal value.
-	headers map[string][]string
-	// program is nil for a route without an expression. Few routes need theirs, so it is compiled again on first use.
-	program        func() *expression.Program
-	checksProtocol bool
-	tieBreak       string
-	// createdAt is 0 in the flavors in which it decides nothing.
-	createdAt int64
-	paths     []*path
+	entity.Route
+
+	flavor entity.Flavor
 }
 
-// path is one path of a route, or one alternative of its expression.
-type path struct {
-	urlpath.RoutePath
-	route *Route
-	hosts []string
-	// priority is the router's. rank is the same without the length of a prefix.
-	priority, rank uint64
-	// sample is a typical request path that it matches.
-	sample string
-	// start begins every request path that it matches.
-	start string
-	// literals occur in every request path that it matches.
-	literals []string
-	// regex compiles a regular expression on first use. The result is nil if that fails.
-	regex func() *schema.Regex
-}
-
-// NewRoute prepares a route. It returns nil for a route that selects by addresses, as those of streams do.
+// NewRoute takes over r. It returns nil for a route that selects by addresses, as those of streams do.
 func NewRoute(r *entity.Route, flavor entity.Flavor) *Route {
 	if expression.SetOf(r.Protocols) == expression.Stream || len(r.Sources)+len(r.Destinations) > 0 {
 		return nil
 	}
-
-	out := &Route{
-		id:             r.ID,
-		workspace:      r.WorkspaceID,
-		protocols:      schemesOf(r.Protocols),
-		methods:        r.Methods,
-		snis:           lowerAll(r.SNIs),
-		listeners:      r.Listeners,
-		hosts:          lowerAll(r.Hosts),
-		checksProtocol: flavor == entity.Expressions || r.Expression != "",
-		tieBreak:       r.TieBreak,
+	for i, host := range r.Hosts {
+		r.Hosts[i] = strings.ToLower(host)
 	}
-	if len(r.Headers) > 0 {
-		out.headers = map[string][]string{}
-	}
-	for name, values := range r.Headers {
-		out.headers[strings.ToLower(name)] = lowerAll(values)
-	}
-
-	if r.Expression != "" {
-		out.addExpression(r)
-	} else {
-		out.addPaths(r, flavor)
-	}
-	return out
+	return &Route{*r, flavor}
 }
 
-func (r *Route) addPaths(from *entity.Route, flavor entity.Flavor) {
-	if flavor == entity.Traditional {
-		r.createdAt = from.CreatedAt
-	}
-	texts := from.Paths
-	if len(texts) == 0 {
-		texts = []string{"/"}
-	}
+// scope has the routes that compete for requests. listener is "" for proxy_listen.
+type scope struct{ workspace, listener string }
 
-	rank := routerank.Of(from)
-	for _, text := range texts {
-		p := &path{RoutePath: urlpath.ParseRoutePath(text), route: r, hosts: r.hosts}
-		p.priority = rank.Priority(flavor, p.Regex, from.RegexPriority, len(p.Text))
-		p.rank = rank.Priority(flavor, p.Regex, from.RegexPriority, 0)
-		if len(from.Paths) == 0 {
-			p.priority = p.rank
-		}
-		if p.Regex {
-			p.setRegex(flavor)
-		} else {
-			p.setPrefix()
-		}
-		r.paths = append(r.paths, p)
+// scopes returns those of a route, which may be nil.
+func (r *Route) scopes() (list []scope) {
+	if r == nil {
+		return nil
 	}
-}
-
-func (p *path) setPrefix() {
-	p.sample = cmp.Or(p.Text, "/")
-	p.start = p.Text
-	p.literals = []string{p.Text}
-}
-
-func (p *path) setRegex(flavor entity.Flavor) {
-	anchored := "^" + p.Text
-	if flavor == entity.Traditional {
-		anchored = "^(?:" + p.Text + ")"
-	}
-	p.sample, p.literals = sampleOf(anchored)
-	p.start = schema.LiteralPrefix(anchored)
-	p.regex = sync.OnceValue(func() *schema.Regex {
-		regex, _ := schema.CompileRegex(anchored) // data planes report it as held back
-		return regex
-	})
-}
-
-func (r *Route) addExpression(from *entity.Route) {
-	source := from.Expression
-	compile := func() *expression.Program {
-		program, _ := expression.Compile(source, expression.SetOf(r.protocols)) // data planes report it as held back
-		return program
-	}
-	r.program = sync.OnceValue(compile)
-	program := compile()
-	if program == nil {
-		return
-	}
-
-	anchors := program.Anchors()
-	priority := routerank.ExpressionPriority(from)
-	for _, a := range anchors[:min(len(anchors), maxAnchors)] {
-		p := &path{RoutePath: urlpath.RoutePath{Text: a.Path}, route: r, priority: priority, rank: priority}
-		p.setPrefix()
-		switch a.Kind {
-		case expression.ExactHost:
-			p.hosts = []string{a.Host}
-		case expression.HostSuffix:
-			p.hosts = []string{"*" + a.Host}
-		case expression.HostPrefix:
-			p.hosts = []string{a.Host + "*"}
-		}
-		r.paths = append(r.paths, p)
-	}
-}
-
-// schemesOf returns the schemes of the requests that a route with some protocols serves.
-func schemesOf(protocols []string) []string {
-	plain := len(protocols) == 0
-	secure := plain
-	for _, p := range protocols {
-		plain = plain || p == "http" || p == "grpc" || p == "ws"
-		secure = secure || p == "https" || p == "grpcs" || p == "wss"
-	}
-	switch {
-	case !plain:
-		return schemes[:1]
-	case !secure:
-		return schemes[1:]
-	}
-	return schemes
-}
-
-var schemes = []string{"https", "http"}
-
-func lowerAll(list []string) []string {
-	list = slices.Clone(list)
-	for i, text := range list {
-		list[i] = strings.ToLower(text)
+	for _, listener := range orElse(r.Listeners, unnamed) {
+		list = append(list, scope{r.WorkspaceID, listener})
 	}
 	return list
 }
 
-// matchesPath ignores the route's other conditions, and all of an expression but its prefix.
-func (p *path) matchesPath(requested string) bool {
-	if !p.Regex {
-		rest, ok := strings.CutPrefix(requested, p.Text)
-		return ok && (!p.WholeSegments || urlpath.EndsAtSegment(p.Text, rest))
+// route is a route in a table.
+type route struct {
+	*Route
+
+	backends []Backend
+	entries  []entry
+}
+
+// path is one path of a route, or one alternative of its expression, in one scope. It is immutable.
+type path struct {
+	router.Path
+
+	text  urlpath.RoutePath
+	route *route
+	scope scope
+	// sample is a typical request path that it matches.
+	sample string
+}
+
+// entry is a path with masks. They are Bloom filters of one word, which rule out nearly all pairs of paths
+// without following a pointer.
+type entry struct {
+	// rank is that of the path.
+	rank uint64
+	// needs has a bit for each pair of adjacent bytes in the texts that every match contains, and has for each in its sample.
+	needs, has uint64
+	// hosts and backends have a bit for each name and each address.
+	hosts, backends uint64
+	// text is a hash of the path's text.
+	text uint64
+	path *path
+	// mayHaveGaps is that of the path.
+	mayHaveGaps bool
+}
+
+var seed = maphash.MakeSeed()
+
+// add adds the paths that the router of a scope has for the route.
+func (r *route) add(at scope, paths []router.Path) {
+	if r.Expression != "" {
+		paths = paths[:min(len(paths), maxAnchors)]
+	}
+	for _, p := range paths {
+		r.entries = append(r.entries, newEntry(&path{Path: p, route: r, scope: at}))
+	}
+}
+
+// newEntry completes p.
+func newEntry(p *path) entry {
+	p.sample = cmp.Or(p.Start(), "/")
+	p.text = urlpath.RoutePath{Text: p.sample}
+	literals := []string{p.Start()}
+	if p.Source() != "" {
+		p.text = urlpath.ParseRoutePath(p.Source())
+	}
+	if p.text.Regex {
+		p.sample, literals = sampleOf(p.Pattern())
 	}
 
-	isMissing := func(literal string) bool { return !strings.Contains(requested, literal) }
-	if slices.ContainsFunc(p.literals, isMissing) || p.regex() == nil {
-		return false
+	e := entry{rank: p.Rank, has: bigramsOf(p.sample), text: maphash.Comparable(seed, p.text), path: p, mayHaveGaps: p.mayHaveGaps()}
+	for _, literal := range literals {
+		e.needs |= bigramsOf(literal)
 	}
-	ok, _ := p.regex().Test(requested, nil) // at the step limit, no route gets the request
-	return ok
+	for _, b := range p.route.backends {
+		e.backends |= bitOf(b.Address)
+	}
+	for _, host := range orElse(p.Hosts(), []string{"*"}) {
+		name, _ := expression.SplitHost(host)
+		e.hosts |= bitOf(strings.TrimSuffix(name, "."))
+		if strings.Contains(host, "*") {
+			e.hosts = math.MaxUint64
+		}
+	}
+	return e
+}
+
+func bitOf(text string) uint64 { return 1 << (maphash.String(seed, text) % 64) }
+
+func bigramsOf(text string) (mask uint64) {
+	for i := 1; i < len(text); i++ {
+		mask |= bitOf(text[i-1 : i+1])
+	}
+	return mask
+}
+
+// mayMatch is false if e certainly matches no request for the sample of own.
+func (e *entry) mayMatch(own *entry) bool { return e.needs&^own.has == 0 && e.hosts&own.hosts != 0 }
+
+// compareEntries puts the highest rank first. The rest only makes the order repeatable.
+func compareEntries(a, b entry) int {
+	if a.rank != b.rank {
+		return cmp.Compare(b.rank, a.rank)
+	}
+	return cmp.Or(cmp.Compare(a.path.route.ID, b.path.route.ID), cmp.Compare(a.path.text.Text, b.path.text.Text))
+}
+
+// lowestRival returns the lowest rank of a broader path that can win. Among prefixes of one rank, the longer one always does.
+func (e *entry) lowestRival() uint64 {
+	if e.path.text.Regex || e.path.route.Expression != "" {
+		return e.rank
+	}
+	return e.rank + 1
 }
 
 // compare is positive if the router prefers p to other, and 0 if the IDs of their routes decide.
-func (p *path) compare(other *path) int {
-	switch {
-	case p.priority != other.priority:
-		return cmp.Compare(p.priority, other.priority)
-	case p.WholeSegments && !other.WholeSegments:
-		return 1
-	case other.WholeSegments && !p.WholeSegments:
-		return -1
-	}
-	return cmp.Or(cmp.Compare(other.route.tieBreak, p.route.tieBreak), cmp.Compare(other.route.createdAt, p.route.createdAt))
-}
+func (p *path) compare(other *path) int { return p.Compare(other.Path, p.route.flavor) }
 
-// compareWithID is compare, and lets the IDs decide.
-func (p *path) compareWithID(other *path) int {
-	return cmp.Or(p.compare(other), cmp.Compare(p.route.id, other.route.id))
+// matchesAt reports whether a route matches a request if that has another path.
+func (r *route) matchesAt(q request, requested string) bool {
+	q.path = requested
+	return slices.ContainsFunc(r.entries, func(e entry) bool { return e.path.matches(q) })
 }
 
 // hasOnlyPaths reports whether a route has no other condition.
 func (r *Route) hasOnlyPaths() bool {
-	return r.program == nil && len(r.hosts)+len(r.methods)+len(r.headers)+len(r.snis) == 0
-}
-
-// isWithin reports whether other matches all that r does, apart from paths. Neither may have an expression.
-func (r *Route) isWithin(other *Route) bool {
-	for name, values := range other.headers {
-		if !isSubset(r.headers[name], values, slices.Contains) {
-			return false
-		}
-	}
-	return isSubset(r.hosts, other.hosts, hasHost) && isSubset(r.snis, other.snis, hasHost) && isSubset(r.methods, other.methods, slices.Contains)
-}
-
-// isSubset compares two conditions, of which an empty one matches everything.
-func isSubset(inner, outer []string, has func([]string, string) bool) bool {
-	if len(outer) == 0 {
-		return true
-	}
-	return len(inner) > 0 && !slices.ContainsFunc(inner, func(value string) bool { return !has(outer, value) })
-}
-
-// hasHost reports whether one of a route's hosts matches a host, which may have a port.
-func hasHost(patterns []string, host string) bool {
-	name, port := expression.SplitHost(host)
-	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		pattern, onlyPort := expression.SplitHost(pattern)
-		if onlyPort != 0 && onlyPort != port {
-			return false
-		}
-		if start, end, isWildcard := strings.Cut(pattern, "*"); isWildcard {
-			return strings.HasPrefix(name, start) && strings.HasSuffix(name, end)
-		}
-		return pattern == name
-	})
+	return r.Expression == "" && len(r.Hosts)+len(r.Methods)+len(r.Headers)+len(r.SNIs) == 0
 }
