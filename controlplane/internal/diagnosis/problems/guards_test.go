@@ -22,7 +22,7 @@ func idsWith(found []*Problem, name string) (ids []string) {
 }
 
 // drafted returns the problems of a dry run that creates entities of the form "KIND ID BODY".
-func drafted(t *testing.T, c *Checker, entities []string) []*Problem {
+func drafted(t testing.TB, c *Checker, entities []string) []*Problem {
 	t.Helper()
 	d := c.Draft()
 	for _, e := range entities {

@@ -2,6 +2,7 @@ package problems
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -40,6 +41,7 @@ func largeLayouts() []largeLayout {
 		{"one backend", numbered(`"paths":["/api/#/"]`), login, 1, []string{catchAll}},
 		{"gaps without guards", numbered(`"paths":["/api/#/"],"methods":["GET"]`), numbered(""), 1, []string{catchAll}},
 		{"hosts", numbered(`"hosts":["h#.example.com"],"paths":["/"]`), login, 1, []string{catchAll}},
+		{"20,000 hosts", numbered(`"hosts":["h#.example.com","www.h#.example.com"],"paths":["/api","/app"]`), login, 1, nil},
 		{"headers", numbered(`"headers":{"x-tenant":["#"]},"paths":["/"]`), login, 1, []string{catchAll}},
 		{"regexes", numbered(`"paths":["~/api/#/\\d+$"]`), login, 1, []string{catchAll}},
 		{"regexes with one prefix", numbered(`"paths":["~/api/[^/]+/#$"]`), login, 1, []string{catchAll}},
@@ -80,6 +82,13 @@ func measure(b *testing.B, name string, op func(b *testing.B)) {
 	})
 }
 
+func liveHeap() float64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return float64(stats.HeapAlloc)
+}
+
 // BenchmarkLargeConfiguration measures the checks of a status, and of the writes of single entities.
 func BenchmarkLargeConfiguration(b *testing.B) {
 	for _, layout := range largeLayouts() {
@@ -108,7 +117,15 @@ func BenchmarkLargeConfiguration(b *testing.B) {
 				put(b, c, edited(entities[len(entities)-1]))
 				list(b, c)
 			})
+			measure(b, "preview", func(b *testing.B) { drafted(b, c, []string{routeTo("new", "s0", `"paths":["/new"]`)}) })
 			measure(b, "first status", func(b *testing.B) { list(b, New(c.o)) })
+			b.Run("memory", func(b *testing.B) {
+				before := liveHeap()
+				fresh := New(c.o)
+				list(b, fresh)
+				b.ReportMetric((liveHeap()-before)/1e6, "MB")
+				runtime.KeepAlive(fresh)
+			})
 		})
 	}
 }
