@@ -113,6 +113,9 @@ func (p Path) Won(m *Match) bool {
 	return e == won || (e.route == won.route && e.index == won.index && e.entity.Expression == "")
 }
 
+// AsWinner returns the path as a winner for Table.MatchKeeper.
+func (p Path) AsWinner() Match { return Match{hit: bestMatch{entry: p.entries[0]}} }
+
 // Compare is positive if a table prefers p to other, and 0 if the IDs of their routes decide.
 func (p Path) Compare(other Path, flavor entity.Flavor) int {
 	withoutID := func(e entry) *entry {

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 // Gap is a kind of request for a route's own path that the route does not match, but was probably meant to.
@@ -60,12 +62,15 @@ func (p *path) gaps() iter.Seq2[Gap, request] {
 func (t *Table) judgeGaps(own *path, c *contest) {
 	ownPath := strings.TrimSuffix(own.sample, "/")
 	for gap, q := range own.gaps() {
-		winner := t.winner(own.scope, q)
+		var m router.Match
+		winner := t.winner(own.scope, q, &m)
 		if winner == nil || strings.HasPrefix(winner.sample, ownPath) {
 			continue
 		}
-		if !own.route.matchesAt(q, q.path) && winner.route.matchesAt(q, winner.sample) {
-			c.add(Loss{Path: q.path, Method: q.method, Gap: gap, own: own, rival: winner})
+
+		l := Loss{Path: q.path, Method: q.method, Gap: gap, own: own, rival: winner, keeper: t.keeper(own.scope, q, &m)}
+		if !c.has(l) && !own.route.matchesAt(q, q.path) && winner.route.matchesAt(q, winner.sample) {
+			c.add(l)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/match/router"
 )
@@ -81,31 +82,50 @@ func (t *Table) compare(own, other *path, c *contest) (isRival bool) {
 	}
 
 	for q := range sharedRequests(own, other) {
-		if !isBroader(other, own, q) {
+		var m router.Match
+		winner := t.winner(own.scope, q, &m)
+		isLost := winner != nil && (winner.route == other.route || winner.compare(other) == 0)
+		l := Loss{Path: q.path, own: own, rival: other}
+		if isLost {
+			l.Tied = winner.route != other.route || winner.compare(own) == 0
+			if winner.route != other.route {
+				m = other.AsWinner()
+			}
+			l.keeper = t.keeper(own.scope, q, &m)
+		}
+		if (isLost && c.has(l)) || !isBroader(other, own, q) {
 			continue
 		}
+
 		isRival = true
 		c.requests = append(c.requests, q)
-
-		winner := t.winner(own.scope, q)
-		if winner != nil && (winner.route == other.route || winner.compare(other) == 0) {
-			isTied := winner.route != other.route || winner.compare(own) == 0
-			c.add(Loss{Path: q.path, Tied: isTied, own: own, rival: other})
-			break
+		if isLost {
+			c.add(l)
 		}
 	}
 	return isRival
 }
 
 // winner returns the path that the router chooses for a request, or nil.
-func (t *Table) winner(at scope, q request) *path {
-	var m router.Match
-	if !t.routers[at].Match(q.forRouter(), &m) {
+func (t *Table) winner(at scope, q request, m *router.Match) *path {
+	if !t.routers[at].Match(q.forRouter(), m) {
 		return nil
 	}
+	return t.pathOf(m)
+}
 
+// keeper returns the keeper of a winner, or nil.
+func (t *Table) keeper(at scope, q request, winner *router.Match) *path {
+	var m router.Match
+	if !t.routers[at].MatchKeeper(q.forRouter(), winner, func(uint32) bool { return true }, &m) {
+		return nil
+	}
+	return t.pathOf(&m)
+}
+
+func (t *Table) pathOf(m *router.Match) *path {
 	entries := t.routes[m.Route().ID].entries
-	i := slices.IndexFunc(entries, func(e entry) bool { return e.path.Won(&m) })
+	i := slices.IndexFunc(entries, func(e entry) bool { return e.path.Won(m) })
 	return entries[max(i, 0)].path // the alternatives past maxAnchors have the rank of the first
 }
 
@@ -116,48 +136,73 @@ func (r *route) reaches(other *route) bool {
 	})
 }
 
+// has reports whether c has a loss with the same rival and keeper.
+func (c *contest) has(l Loss) bool {
+	return slices.ContainsFunc(c.losses, func(known Loss) bool { return known.rival == l.rival && known.keeper == l.keeper })
+}
+
 // add records a loss for each backend of its route that a backend of its rival reaches.
 func (c *contest) add(l Loss) {
 	l.To = l.rival.route.ID
-	for _, a := range l.own.route.backends {
-		for _, b := range l.rival.route.backends {
-			l.Service = a.Service
-			l.ToService = b.Service
-			isKnown := slices.ContainsFunc(c.losses, func(known Loss) bool {
-				return known.rival == l.rival && known.Service == l.Service && known.ToService == l.ToService
-			})
-			if b.Reaches(a.Backend) && !isKnown {
-				c.losses = append(c.losses, l)
+	for _, own := range l.own.route.backends {
+		for _, to := range l.rival.route.backends {
+			if to.Reaches(own.Backend) {
+				c.losses = append(c.losses, l.between(own, to))
 			}
 		}
 	}
 }
 
-// markAffected adds the paths whose result can change if e comes or goes: it matches one of their requests, or is a rival.
+// between returns l with its services.
+func (l Loss) between(own, to Backend) Loss {
+	l.Service = own.Service
+	l.ToService = to.Service
+	if l.keeper == nil {
+		return l
+	}
+
+	for _, b := range l.keeper.route.backends {
+		if b == own || (l.Keeper == "" && to.Reaches(b.Backend)) {
+			l.Keeper = l.keeper.route.ID
+			l.KeeperService = b.Service
+		}
+	}
+	return l
+}
+
+// markAffected adds the paths whose result can change if e comes or goes.
 func (t *Table) markAffected(e *entry, stale map[*path]entry) {
 	entries := t.entries[e.path.scope]
-	hasContests := len(t.contests) > 0
 	for i := range entries {
-		own := &entries[i]
-		if !e.mayMatch(own) {
-			continue
-		}
-		if own.mayHaveGaps && e.path.matchesGapOf(own.path) {
-			stale[own.path] = *own
-			continue
-		}
-
-		mayBeRival := e.backends&own.backends != 0
-		if e.rank < own.rank || (!mayBeRival && !hasContests) || e.rank < own.lowestRival() {
-			continue
-		}
-		last := t.contests[own.path]
-		if last != nil && last.cutoff != nil && compareEntries(*e, *last.cutoff) > 0 {
-			mayBeRival = false
-		}
-		takesRequest := last != nil && slices.ContainsFunc(last.requests, e.path.matches)
-		if takesRequest || (mayBeRival && t.compare(own.path, e.path, &contest{})) {
+		if own := &entries[i]; e.mayMatch(own) && t.affects(e, own) {
 			stale[own.path] = *own
 		}
 	}
+}
+
+// affects reports whether e takes a gap of own, may be its keeper, matches a request of its rivals, or is a rival.
+func (t *Table) affects(e, own *entry) bool {
+	if own.mayHaveGaps && e.path.matchesGapOf(own.path) {
+		return true
+	}
+
+	last := t.contests[own.path]
+	if last != nil && e.path.mayKeep(own.path) {
+		return true
+	}
+	if e.rank < own.rank || e.rank < own.lowestRival() { // the first test follows no pointer
+		return false
+	}
+	if last != nil && slices.ContainsFunc(last.requests, e.path.matches) {
+		return true
+	}
+
+	isPastCutoff := last != nil && last.cutoff != nil && compareEntries(*e, *last.cutoff) > 0
+	return !isPastCutoff && e.backends&own.backends != 0 && t.compare(own.path, e.path, &contest{})
+}
+
+// mayKeep is false if p is certainly not the keeper of a request that own matches. No shorter path is, unless own is an expression.
+func (p *path) mayKeep(own *path) bool {
+	isShorter := len(strings.TrimSuffix(p.Start(), "/")) < len(strings.TrimSuffix(own.Start(), "/"))
+	return (!isShorter || own.route.Expression != "") && p.MatchesPath(own.sample)
 }

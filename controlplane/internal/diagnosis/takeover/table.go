@@ -45,8 +45,11 @@ type Loss struct {
 	// Gap says why the losing route does not match them, and Method is set with it.
 	Gap    Gap
 	Method string
+	// Keeper is the ID of the route whose guards may decide all the same, or "". It is usually the losing route;
+	// see router.Table.MatchKeeper. KeeperService is one of its services that ToService reaches.
+	Keeper, KeeperService string
 
-	own, rival *path
+	own, rival, keeper *path
 }
 
 // Table holds the routes of a configuration. It is safe for concurrent use, except for Update.
