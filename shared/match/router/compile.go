@@ -13,7 +13,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/match/ipset"
 	"github.com/sluice-gateway/sluice/shared/match/literal"
-	"github.com/sluice-gateway/sluice/shared/match/routerank"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -222,7 +221,7 @@ func (c *compiler) compileExpression() {
 		s.passes = enginePasses
 	}
 	for _, a := range program.Anchors() {
-		e := &entry{priority: routerank.ExpressionPriority(c.route), tieBreak: sortKeyOf(c.route.ID), key: a.Path, host: a.Host, matcher: s}
+		e := &entry{priority: expressionPriority(c.route), tieBreak: sortKeyOf(c.route.ID), key: a.Path, host: a.Host, matcher: s}
 		switch a.Kind {
 		case expression.ExactHost:
 			e.hostKind = hostExact
@@ -239,7 +238,7 @@ func (c *compiler) compileExpression() {
 // host and path.
 func (c *compiler) compileClassic() {
 	r := c.route
-	rank := routerank.Of(r)
+	rank := rankOf(r)
 	sortKeys := c.pathSortKeys()
 
 	var paths []*entry
@@ -252,22 +251,22 @@ func (c *compiler) compileClassic() {
 			e.key = path.Text
 			e.wholeSegments = path.WholeSegments
 		}
-		e.priority = rank.Priority(c.flavor, path.Regex, r.RegexPriority, len(path.Text))
+		e.priority = rank.priority(c.flavor, path.Regex, r.RegexPriority, len(path.Text))
 		e.tieBreak = sortKeys[i]
 		paths = append(paths, e)
 	}
 	if len(paths) == 0 {
-		paths = []*entry{{priority: rank.Priority(c.flavor, false, 0, 0), tieBreak: sortKeys[0]}}
+		paths = []*entry{{priority: rank.priority(c.flavor, false, 0, 0), tieBreak: sortKeys[0]}}
 	}
 
 	switch {
 	case c.isStream():
-		paths[0].priority = rank.StreamPriority(c.flavor, r)
+		paths[0].priority = rank.streamPriority(c.flavor, r)
 	case c.flavor == entity.Traditional && len(r.SNIs) > 0:
 		for _, p := range paths {
 			e := *p
 			e.ignoresSNI = true
-			e.priority = rank.PriorityWithoutSNI(p.priority)
+			e.priority = rank.priorityWithoutSNI(p.priority)
 			paths = append(paths, &e)
 		}
 	}

@@ -47,7 +47,7 @@ type entry struct {
 	// wholeSegments is set for a path such as "=/foo", which matches whole path segments only.
 	wholeSegments bool
 	// ignoresSNI marks the copy of an entry that matches plain HTTP, to which the route's SNIs do not
-	// apply. Only the traditional flavor has such copies; see routerank.Rank.PriorityWithoutSNI.
+	// apply. Only the traditional flavor has such copies; see routeRank.priorityWithoutSNI.
 	ignoresSNI bool
 	// hasChecks is set if the entry has conditions, a regex or an expression to check after its host
 	// and path prefix have matched.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/match/routerank"
 )
 
 // Candidate is a route that matches a request, with the path that matched.
@@ -115,7 +114,7 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 		}
 		return criterion{text: "no"}
 	}
-	number := func(n int) criterion { return criterion{text: fmt.Sprint(n), value: routerank.OrderedUint32(n)} }
+	number := func(n int) criterion { return criterion{text: fmt.Sprint(n), value: orderedUint32(n)} }
 	named := func(name string, a criterion) criterion { a.name = name; return a }
 
 	if r.Expression != "" {
@@ -128,9 +127,9 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 	}
 
 	c := compiler{flavor: t.flavor, route: r}
-	rank := routerank.Of(r)
-	if e.ignoresSNI && rank.Kinds != routerank.SNIs {
-		rank.Kinds &^= routerank.SNIs
+	rank := rankOf(r)
+	if e.ignoresSNI && rank.kinds != kindSNIs {
+		rank.kinds &^= kindSNIs
 	}
 	path := urlpath.ParseRoutePath(e.path())
 	length := len(path.Text)
@@ -140,9 +139,9 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 		regexPriority = r.RegexPriority
 	}
 
-	kinds := named("more kinds of conditions first", number(bits.OnesCount8(uint8(rank.Kinds))))
-	plain := named("hosts without wildcard first", yes(rank.PlainHosts))
-	headers := named("more headers first", number(rank.Headers))
+	kinds := named("more kinds of conditions first", number(bits.OnesCount8(uint8(rank.kinds))))
+	plain := named("hosts without wildcard first", yes(rank.plainHosts))
+	headers := named("more headers first", number(rank.headers))
 	isRegex := named("regular expressions before prefixes", yes(path.Regex))
 	rest := []criterion{
 		named("higher regex_priority first", number(regexPriority)), named("longer path first", number(length)),
@@ -151,7 +150,7 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 	if c.isStream() {
 		rest = []criterion{endpointCriterion("more exact sources first", r.Sources), endpointCriterion("more exact destinations first", r.Destinations)}
 		if t.flavor != entity.Traditional {
-			kinds = named("server names, or sources with destinations, first", yes(rank.HasSNIOrBothEndpoints()))
+			kinds = named("server names, or sources with destinations, first", yes(rank.hasSNIOrBothEndpoints()))
 		}
 	}
 
@@ -159,10 +158,10 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 	if t.flavor == entity.Traditional {
 		out = append(out,
 			kinds,
-			named("hosts, headers, paths, methods, snis count in this order", criterion{text: fmt.Sprintf("%07b", rank.Kinds), value: uint64(rank.Kinds)}),
+			named("hosts, headers, paths, methods, snis count in this order", criterion{text: fmt.Sprintf("%07b", rank.kinds), value: uint64(rank.kinds)}),
 			named("without server names first over plain HTTP", yes(!e.ignoresSNI)),
 			plain,
-			named("wildcard hosts with a port first", yes(rank.WildcardPort)),
+			named("wildcard hosts with a port first", yes(rank.wildcardPort)),
 			isRegex,
 			headers,
 		)
@@ -180,7 +179,7 @@ func (t *Table) precedenceCriteria(e *entry) []criterion {
 // endpointCriterion returns the criterion for a route's sources or destinations, with a text that says
 // which of address, port and network are set.
 func endpointCriterion(name string, list []entity.Endpoint) criterion {
-	a := criterion{name: name, value: routerank.EndpointWeight(list)}
+	a := criterion{name: name, value: endpointWeight(list)}
 	var has []string
 	for _, part := range []struct {
 		name string

@@ -6,7 +6,6 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
-	"github.com/sluice-gateway/sluice/shared/match/routerank"
 )
 
 // Path is one path of a route in a table, or one alternative of its expression. It is for checks that compare routes.
@@ -33,7 +32,7 @@ func (t *Table) Paths(id string) []Path {
 	}
 
 	paths := make([]Path, max(1, len(c.entity.Paths)))
-	prefixRank := routerank.Of(c.entity).Priority(t.flavor, false, 0, 0)
+	prefixRank := rankOf(c.entity).priority(t.flavor, false, 0, 0)
 	for _, e := range c.entries {
 		p := &paths[e.index]
 		p.entries = append(p.entries, e)

@@ -1,6 +1,5 @@
-// Package router matches requests to routes. Package routerank gives it the precedence as one
-// number per route and path group. Tables are immutable; an update creates a new one at a cost
-// proportional to the change.
+// Package router matches requests to routes. The precedence is one number per route and path group;
+// see rank.go. Tables are immutable; an update creates a new one at a cost proportional to the change.
 //
 // A Table maps hosts (exact, by suffix for *.example, by prefix for example.*, and a catch-all for
 // routes without hosts) to radix trees over paths. A regex is stored at its literal prefix and an
