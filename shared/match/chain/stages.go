@@ -107,7 +107,7 @@ func (c *Chain[T]) moveTermination(i int) (visits []Step[T]) {
 	addVisit(Position{Stage: Refusal, Visit: StageVisit, BeforeLogin: slices.ContainsFunc(earlier, mayIdentify)}, movesBase)
 
 	// The termination keeps its own step too, because a later plugin may set its trigger.
-	isOrderedAfterCall := slices.ContainsFunc(earlier, func(other Step[T]) bool { return other.acts() && other.isOrderedBefore(s) })
+	isOrderedAfterCall := slices.ContainsFunc(earlier, func(other Step[T]) bool { return other.Stage == trait.Call && other.isOrderedBefore(s) })
 	checksBase := s.Base != nil && s.Base.Stage <= Exception && !isOrderedAfterCall
 	addVisit(Position{Stage: trait.LastCheck, Visit: StageVisit, ServesAtOnce: true}, checksBase)
 	return visits

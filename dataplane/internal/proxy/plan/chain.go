@@ -50,7 +50,7 @@ type Instance struct {
 func (i *Instance) setEntity(e *entity.Plugin) {
 	i.Entity = e
 	i.config = chain.Describe(i, i.Plugin, e)
-	i.WebSocketOnly = i.config.Traffic&(chain.Requests|chain.WebSockets) == chain.WebSockets
+	i.WebSocketOnly = i.config.Traffic == chain.WebSockets
 	i.IsGuard = i.config.IsGuard
 	i.Stage = i.config.Stage
 
