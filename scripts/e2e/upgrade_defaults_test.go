@@ -94,6 +94,27 @@ upstreams:
 		current:  200,
 	},
 	{
+		name: "an address rule precedes the login",
+		document: `services: [{url: "http://127.0.0.1:$PLAIN_PORT", routes: [{paths: [/]}]}]
+plugins: [{name: key-auth}, {name: ip-restriction, config: {deny: [127.0.0.1]}}]`,
+		released: 401,
+		current:  403,
+	},
+	{
+		name: "a termination precedes what responds",
+		document: `routes: [{paths: [/], plugins: [{name: redirect, config: {location: "https://a.test"}}]}]
+plugins: [{name: request-termination, config: {status_code: 451}}]`,
+		released: 301,
+		current:  451,
+	},
+	{
+		name: "Kong's placeholder responds last",
+		document: `routes: [{paths: [/], plugins: [{name: redirect, config: {location: "https://a.test"}}]}]
+plugins: [{name: request-termination, config: {status_code: 500, message: no existing backendRef provided}}]`,
+		released: 301,
+		current:  301,
+	},
+	{
 		name: "the firewall refuses the names of lock files",
 		document: `services: [{url: "http://127.0.0.1:$PLAIN_PORT", routes: [{paths: [/]}]}]
 plugins: [{name: firewall}]`,

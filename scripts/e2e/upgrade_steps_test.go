@@ -26,6 +26,10 @@ services:
     - {name: request-termination, config: {status_code: 200}}
     - {name: proxy-cache, config: {strategy: memory}}
     - {name: firewall}
+    - {name: ip-restriction, config: {deny: [192.0.2.1]}}
+    - {name: redirect, config: {location: "https://a.test"}}
+    - {name: oauth2, config: {enable_client_credentials: true}}
+    - {name: forward-auth, config: {url: "http://a.test", upstream_headers: [X-User]}}
   - name: safe
     hosts: [safe.test]
     plugins:
@@ -34,7 +38,9 @@ services:
 `
 
 // affectedBySteps has, for each step in order, the last names of the entities that its line must print. None is on the route "safe".
-var affectedBySteps = []string{"request-transformer", "probed", "r", "request-termination", "proxy-cache", "firewall"}
+var affectedBySteps = []string{
+	"request-transformer", "probed", "ip-restriction", "redirect", "oauth2", "forward-auth", "r", "request-termination", "proxy-cache", "firewall",
+}
 
 // TestUpgradeFromReleaseSteps runs the changelog's jq lines against the last release.
 func TestUpgradeFromReleaseSteps(t *testing.T) {
