@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -47,7 +48,7 @@ func (l *listing) filterByReplaced(value string) error {
 
 	// A group can have very many members, which matter only for their own configs.
 	listsConsumers := !l.query.Has(paramAppliesTo) || l.query.Get(paramAppliesTo) == "consumer"
-	if r.scope.ConsumerGroup == "" || listsConsumers {
+	if r.config.Scope.ConsumerGroup == "" || listsConsumers {
 		if err := r.findCallers(l.c); err != nil {
 			return err
 		}
@@ -59,20 +60,20 @@ func (l *listing) filterByReplaced(value string) error {
 
 // replacedConfig is the value of the parameter replaces.
 type replacedConfig struct {
-	scope   entity.PluginScope
-	logOnly bool
+	config chain.Config[struct{}]
 	// Each set has the IDs that can share a request with the scope. Nil means all.
 	services, routes, consumers, groups map[string]bool
 }
 
 func parseReplaced(value string) (*replacedConfig, error) {
 	r := &replacedConfig{}
-	ids := map[string]*string{"service": &r.scope.Service, "route": &r.scope.Route, "consumer": &r.scope.Consumer, "consumer_group": &r.scope.ConsumerGroup}
+	scope := &r.config.Scope
+	ids := map[string]*string{"service": &scope.Service, "route": &scope.Route, "consumer": &scope.Consumer, "consumer_group": &scope.ConsumerGroup}
 	for part := range strings.SplitSeq(value, ",") {
 		field, id, _ := strings.Cut(part, ":")
 		switch {
 		case part == "log_only":
-			r.logOnly = true
+			r.config.LogOnly = true
 		case ids[field] != nil && *ids[field] == "" && rest.IsUUID(id):
 			*ids[field] = strings.ToLower(id)
 		case part != "global":
@@ -84,11 +85,11 @@ func parseReplaced(value string) (*replacedConfig, error) {
 
 // findPlaces sets services and routes.
 func (r *replacedConfig) findPlaces(c *rest.Call) error {
-	if r.scope.Service != "" {
-		r.services = map[string]bool{r.scope.Service: true}
+	if r.config.Scope.Service != "" {
+		r.services = map[string]bool{r.config.Scope.Service: true}
 	}
-	if r.scope.Route != "" {
-		r.routes = map[string]bool{r.scope.Route: true}
+	if r.config.Scope.Route != "" {
+		r.routes = map[string]bool{r.config.Scope.Route: true}
 	}
 	if (r.services == nil) == (r.routes == nil) {
 		return nil
@@ -100,19 +101,19 @@ func (r *replacedConfig) findPlaces(c *rest.Call) error {
 	routes := c.Kinds().ByKind(rest.KindRoutes)
 	if r.routes == nil {
 		r.routes = map[string]bool{}
-		ofService := catalog.Scope{Field: "service", ParentID: r.scope.Service}
+		ofService := catalog.Scope{Field: "service", ParentID: r.config.Scope.Service}
 		if err := collectIDs(c, routes, ofService, "id", r.routes); err != nil {
 			return err
 		}
 		return collectIDs(c, entity.RouteBackends, ofService, "route.id", r.routes)
 	}
 
-	route, err := c.FindEntity(routes, r.scope.Route)
+	route, err := c.FindEntity(routes, r.config.Scope.Route)
 	if err != nil {
 		return err
 	}
 	r.services = map[string]bool{}
-	err = collectIDs(c, entity.RouteBackends, catalog.Scope{Field: "route", ParentID: r.scope.Route}, "service.id", r.services)
+	err = collectIDs(c, entity.RouteBackends, catalog.Scope{Field: "route", ParentID: r.config.Scope.Route}, "service.id", r.services)
 	if len(r.services) == 0 {
 		r.services[foreignID(route, "service")] = true
 	}
@@ -123,20 +124,20 @@ func (r *replacedConfig) findPlaces(c *rest.Call) error {
 func (r *replacedConfig) findCallers(c *rest.Call) error {
 	memberships := c.Kinds().ByKind("consumer_group_consumers")
 	switch {
-	case r.scope.Consumer != "":
-		if path := "/consumers/" + r.scope.Consumer + "/consumer_groups"; !c.CanRead(c.WorkspaceName, path) {
+	case r.config.Scope.Consumer != "":
+		if path := "/consumers/" + r.config.Scope.Consumer + "/consumer_groups"; !c.CanRead(c.WorkspaceName, path) {
 			return deniedParameter(paramReplaces, path)
 		}
-		r.consumers = map[string]bool{r.scope.Consumer: true}
+		r.consumers = map[string]bool{r.config.Scope.Consumer: true}
 		r.groups = map[string]bool{}
-		return collectIDs(c, memberships, catalog.Scope{Field: "consumer", ParentID: r.scope.Consumer}, "consumer_group.id", r.groups)
+		return collectIDs(c, memberships, catalog.Scope{Field: "consumer", ParentID: r.config.Scope.Consumer}, "consumer_group.id", r.groups)
 
-	case r.scope.ConsumerGroup != "":
-		if path := "/consumer_groups/" + r.scope.ConsumerGroup + "/consumers"; !c.CanRead(c.WorkspaceName, path) {
+	case r.config.Scope.ConsumerGroup != "":
+		if path := "/consumer_groups/" + r.config.Scope.ConsumerGroup + "/consumers"; !c.CanRead(c.WorkspaceName, path) {
 			return deniedParameter(paramReplaces, path)
 		}
 		r.consumers = map[string]bool{}
-		return collectIDs(c, memberships, catalog.Scope{Field: "consumer_group", ParentID: r.scope.ConsumerGroup}, "consumer.id", r.consumers)
+		return collectIDs(c, memberships, catalog.Scope{Field: "consumer_group", ParentID: r.config.Scope.ConsumerGroup}, "consumer.id", r.consumers)
 	}
 	return nil
 }
@@ -151,14 +152,10 @@ func collectIDs(c *rest.Call, def *entity.Def, scope catalog.Scope, path string,
 
 func (r *replacedConfig) isReplacedBy(_ string, plugin schema.Object) bool {
 	other := entity.PluginScopeOf(plugin)
-	if plugin["enabled"] != true || other.Precedence() <= r.scope.Precedence() {
+	config := chain.Config[struct{}]{Scope: other, LogOnly: plugin["log_only"] == true, Traffic: chain.Requests}
+	canRun := plugin["enabled"] == true && config.AppliesAt(chain.Place{Route: other.Route, Service: other.Service, Traffic: config.Traffic})
+	if !canRun || !config.Replaces(&r.config) {
 		return false
-	}
-	if plugin["log_only"] == true && !r.logOnly {
-		return false // it never replaces a config that enforces
-	}
-	if other.Consumer != "" && other.ConsumerGroup != "" {
-		return false // it never runs
 	}
 
 	fits := func(set map[string]bool, id string) bool { return set == nil || id == "" || set[id] }

@@ -63,7 +63,8 @@ func (a *API) DescribeList(def *entity.Def) openapi.List {
 	if slices.Contains(expansions, paramAuthentication) {
 		byID := openapi.Map(openapi.Named("route_authentication", openapi.TypeOf[routeAuthentication]()))
 		add(paramAuthentication, "With expand=authentication: how each route authenticates, by id. Null if you may not list plugins. "+
-			"A plugin's exceptions say what lets requests pass: anonymous, condition, optional if it needs no credential, or log_only.",
+			"A plugin's exceptions say what lets requests pass: anonymous, condition, optional if it needs no credential, log_only, "+
+			"or ordering if that lets another plugin respond first.",
 			openapi.Nullable(byID))
 		add(memberAuthenticationPlugins, "With expand=authentication: the names of the server's authentication plugins.", openapi.Strings)
 	}

@@ -1,16 +1,12 @@
 package entities
 
 import (
-	"cmp"
-	"encoding/json"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
-	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -24,8 +20,6 @@ type chainStep struct {
 	Conditional bool   `json:"conditional"`
 	// ConsumerConfigs counts the configs for single consumers and groups.
 	ConsumerConfigs int `json:"consumer_configs"`
-
-	ordering *entity.Ordering
 }
 
 // listPluginChains responds with the plugins that run for a route, in order: one list for its service, or one for
@@ -52,18 +46,18 @@ func (a *API) listPluginChains(c *rest.Call) (rest.Response, error) {
 	slices.Sort(services)
 	services = slices.Compact(services)
 
-	configs, counts, err := a.configsForRoute(c, route, services)
+	configs, err := a.configsForRoute(c, route, services)
 	if err != nil {
 		return rest.Response{}, err
 	}
 
 	var chains []schema.Object
 	for _, id := range services {
-		chain := schema.Object{"service": nil, "plugins": a.sortSteps(selectSteps(configs, counts, id))}
+		item := schema.Object{"service": nil, "plugins": describeSteps(listedAt(schema.GetString(route, "id"), route, id, configs))}
 		if id != "" {
-			chain["service"] = schema.Object{"id": id}
+			item["service"] = schema.Object{"id": id}
 		}
-		chains = append(chains, chain)
+		chains = append(chains, item)
 	}
 	return rest.OK(schema.Object{"data": chains})
 }
@@ -73,9 +67,15 @@ func foreignID(o schema.Object, field string) string {
 	return schema.GetString(ref, "id")
 }
 
-// configsForRoute returns the enabled plugins that the caller may read and that can apply to a route, by
-// falling precedence. It only counts those of consumers and groups.
-func (a *API) configsForRoute(c *rest.Call, route schema.Object, services []string) (configs []*entity.Plugin, _ []catalog.PluginCount, _ error) {
+// listedAt returns the steps of a route for one of its services, in the order of a trace.
+func listedAt[T any](id string, route schema.Object, service string, configs []*chain.Config[T]) []chain.Step[T] {
+	resolved := chain.Resolve(chain.Place{Route: id, Service: service, Traffic: chain.TrafficOfStoredRoute(route)}, configs)
+	return resolved.Listed()
+}
+
+// configsForRoute returns the enabled plugins that the caller may read and that can apply to a route. It only counts
+// those of consumers and groups.
+func (a *API) configsForRoute(c *rest.Call, route schema.Object, services []string) (configs []*chain.Config[chainStep], _ error) {
 	def := a.o.Kinds.ByKind(kindPlugins)
 	var isVisible func(id, name string) bool
 	if c.Caller.Grant != nil {
@@ -86,126 +86,59 @@ func (a *API) configsForRoute(c *rest.Call, route schema.Object, services []stri
 
 	found, err := c.Catalog().PluginsOfRoute(c.Ctx, schema.GetString(route, "id"), services, isVisible)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 
-	applies := func(name string, protocols []string) bool {
-		return a.o.Plugins.ByName(name) != nil && coversProtocols(protocols, route)
-	}
 	for _, id := range found.General {
-		p, err := readPlugin(c, def, id)
+		o, err := c.Catalog().Get(c.Ctx, def, catalog.Key{ID: id}, catalog.Scope{})
+		if rest.IsNotFound(err) {
+			continue // it was deleted concurrently
+		}
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		if p != nil && applies(p.Name, p.Protocols) {
-			configs = append(configs, p)
+
+		if p := a.o.Plugins.ByName(schema.GetString(o, "name")); p != nil && c.CanReadEntity(c.WorkspaceName, def, o) {
+			step := chainStep{ID: id, Scope: describeScope(o), Conditional: schema.GetString(o, "condition") != ""}
+			configs = append(configs, chain.DescribeStored(step, p, o))
 		}
 	}
 
-	sortByPrecedence(configs)
-	counts := slices.DeleteFunc(found.PerConsumer, func(n catalog.PluginCount) bool { return !applies(n.Name, n.Protocols) })
-	return configs, counts, nil
-}
-
-func sortByPrecedence(configs []*entity.Plugin) {
-	slices.SortFunc(configs, func(x, y *entity.Plugin) int { return y.Scope().Precedence() - x.Scope().Precedence() })
-}
-
-// readPlugin returns nil for a plugin that the caller may not read, or that was deleted concurrently.
-func readPlugin(c *rest.Call, def *entity.Def, id string) (p *entity.Plugin, _ error) {
-	o, err := c.Catalog().Get(c.Ctx, def, catalog.Key{ID: id}, catalog.Scope{})
-	if rest.IsNotFound(err) {
-		return p, nil
+	for _, n := range found.PerConsumer {
+		if p := a.o.Plugins.ByName(n.Name); p != nil {
+			step := chainStep{ConsumerConfigs: n.Count}
+			configs = append(configs, &chain.Config[chainStep]{Value: step, Plugin: p, Scope: n.Scope, LogOnly: n.LogOnly, Traffic: n.Traffic})
+		}
 	}
-	if err != nil || !c.CanReadEntity(c.WorkspaceName, def, o) {
-		return nil, err
-	}
-	return decodePlugin(o)
-}
-
-func decodePlugin(o schema.Object) (p *entity.Plugin, _ error) {
-	text, err := schema.EncodeJSON(o)
-	if err != nil {
-		return nil, err
-	}
-	err = json.Unmarshal(text, &p)
-	return p, err
-}
-
-// coversProtocols reports whether a plugin with the given protocols applies to a route's kind of traffic. As in Kong,
-// the exact protocol does not matter.
-func coversProtocols(plugin []string, route schema.Object) bool {
-	ofRoute, _ := route["protocols"].([]any)
-	routeHas := func(protocols ...string) bool {
-		return slices.ContainsFunc(protocols, func(p string) bool { return slices.Contains(ofRoute, any(p)) })
-	}
-	pluginHas := func(protocols ...string) bool {
-		return slices.ContainsFunc(protocols, func(p string) bool { return slices.Contains(plugin, p) })
-	}
-
-	streams := []string{"tcp", "tls", "udp", "tls_passthrough"}
-	if routeHas(streams...) {
-		return pluginHas(streams...)
-	}
-	return pluginHas("http", "https", "grpc", "grpcs") || (routeHas("ws", "wss") && pluginHas("ws", "wss"))
+	return configs, nil
 }
 
 // describeScope returns chainStep.Scope.
-func describeScope(p *entity.Plugin) string {
+func describeScope(plugin schema.Object) string {
 	switch {
-	case p.Route != nil && p.Service != nil:
+	case plugin["route"] != nil && plugin["service"] != nil:
 		return "route and service"
-	case p.Route != nil:
+	case plugin["route"] != nil:
 		return "route"
-	case p.Service != nil:
+	case plugin["service"] != nil:
 		return "service"
 	}
 	return "global"
 }
 
-// selectSteps picks each plugin's config for a service. configs is sorted by falling precedence.
-func selectSteps(configs []*entity.Plugin, counts []catalog.PluginCount, service string) []chainStep {
-	steps := map[string]chainStep{}
-	for _, p := range configs {
-		name := entity.StepName(p.Name, p.LogOnly)
-		isOverridden := steps[name].ID != "" || steps[p.Name].ID != ""
-		otherService := p.Service != nil && p.Service.ID != service
-		if isOverridden || otherService {
-			continue
-		}
-		steps[name] = chainStep{Name: p.Name, LogOnly: p.LogOnly, ID: p.ID, Scope: describeScope(p), Conditional: p.Condition != "", ordering: p.Ordering}
-	}
-
-	for _, n := range counts {
-		if n.Service != "" && n.Service != service {
-			continue
-		}
-
-		name := entity.StepName(n.Name, n.LogOnly)
-		s := steps[name]
-		s.Name = n.Name
-		s.LogOnly = n.LogOnly
-		s.ConsumerConfigs += n.Count
-		steps[name] = s
-	}
-	return slices.AppendSeq([]chainStep{}, maps.Values(steps))
-}
-
-// sortSteps returns the steps in the order of the access phase.
-func (a *API) sortSteps(steps []chainStep) []chainStep {
-	nameOf := func(s chainStep) string { return entity.StepName(s.Name, s.LogOnly) }
-	slices.SortFunc(steps, func(x, y chainStep) int {
-		byPriority := pluginset.ByPriority(declarationOf(a.o.Plugins, x.Name), declarationOf(a.o.Plugins, y.Name))
-		return cmp.Or(byPriority, strings.Compare(nameOf(y), nameOf(x)))
-	})
-	names := make([]string, len(steps))
+func describeSteps(steps []chain.Step[chainStep]) []chainStep {
+	list := make([]chainStep, len(steps))
 	for i, s := range steps {
-		names[i] = nameOf(s)
+		if s.Base != nil {
+			list[i] = s.Base.Value
+		}
+		list[i].Name = s.Plugin.Name
+		list[i].LogOnly = s.LogOnly
+		for _, c := range s.Overrides {
+			if c.LogOnly == s.LogOnly {
+				list[i].ConsumerConfigs += c.Value.ConsumerConfigs
+			}
+		}
 	}
-	order, _ := entity.Order(names, func(i int) *entity.Ordering { return steps[i].ordering }) // a cycle keeps the priority order
-	sorted := slices.Clone(steps)
-	for to, from := range order {
-		sorted[to] = steps[from]
-	}
-	return sorted
+	return list
 }

@@ -1,11 +1,13 @@
 package entities
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/admin/rest"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -46,15 +48,14 @@ type routeLogin struct {
 // only after another plugin has identified the caller.
 type loginIndex struct {
 	api *API
-	// configs holds the enabled plugins that may authenticate, and logins describes them by ID.
-	configs map[entity.PluginScope][]*entity.Plugin
-	logins  map[string]routeLogin
+	// configs holds the enabled plugins that may authenticate, or respond before one that does. The value of the latter is nil.
+	configs map[entity.PluginScope][]*chain.Config[*routeLogin]
 	// backends holds the IDs of the services of the routes that have backends.
 	backends map[string][]string
 }
 
 func (a *API) newLoginIndex() *loginIndex {
-	return &loginIndex{api: a, configs: map[entity.PluginScope][]*entity.Plugin{}, logins: map[string]routeLogin{}, backends: map[string][]string{}}
+	return &loginIndex{api: a, configs: map[entity.PluginScope][]*chain.Config[*routeLogin]{}, backends: map[string][]string{}}
 }
 
 // loginsOfWorkspace returns the index for all routes.
@@ -95,50 +96,56 @@ func (x *loginIndex) readBackends(c *rest.Call, scope catalog.Scope) error {
 // readConfigs reads the configs whose route and service are both wanted. "" stands for all routes or services.
 func (x *loginIndex) readConfigs(c *rest.Call, isWanted func(id string) bool) error {
 	plugins := x.api.o.Plugins
-	ids, err := c.Catalog().GeneralPlugins(c.Ctx, func(name, route, service string) bool {
-		return isWanted(route) && isWanted(service) && pluginset.MayAuthenticate(declarationOf(plugins, name))
+	isInScope := func(p catalog.GeneralPlugin) bool { return isWanted(p.Route) && isWanted(p.Service) }
+	ordered, err := c.Catalog().GeneralPlugins(c.Ctx, func(p catalog.GeneralPlugin) bool { return p.HasOrdering && isInScope(p) })
+	if err != nil {
+		return err
+	}
+
+	// Only an ordering lets a plugin respond before a login, but it can do so by way of any other plugin.
+	ids, err := c.Catalog().GeneralPlugins(c.Ctx, func(p catalog.GeneralPlugin) bool {
+		return isInScope(p) && (len(ordered) > 0 || pluginset.MayAuthenticate(declarationOf(plugins, p.Name)))
 	})
 	if err != nil {
 		return err
 	}
 
 	return rest.ForEachEntity(c, c.Catalog(), c.Kinds().ByKind(kindPlugins), catalog.ListOptions{IDs: ids}, func(o schema.Object) error {
-		p, err := decodePlugin(o)
-		if err != nil {
-			return err
+		name := schema.GetString(o, "name")
+		p := declarationOf(plugins, name)
+		var login *routeLogin
+		if pluginset.MayAuthenticate(p) {
+			login = &routeLogin{
+				ID:           schema.GetString(o, "id"),
+				Name:         name,
+				Scope:        describeScope(o),
+				Exceptions:   exceptionsOf(o, plugins.Declared(name)),
+				isCustomCode: plugins.Role(name) != pdk.RoleAuthentication,
+			}
 		}
 
-		x.configs[p.Scope()] = append(x.configs[p.Scope()], p)
-		x.logins[p.ID] = routeLogin{
-			ID:           p.ID,
-			Name:         p.Name,
-			Scope:        describeScope(p),
-			Exceptions:   exceptionsOf(p, o, plugins.Declared(p.Name)),
-			isCustomCode: plugins.Role(p.Name) != pdk.RoleAuthentication,
-		}
+		config := chain.DescribeStored(login, p, o)
+		x.configs[config.Scope] = append(x.configs[config.Scope], config)
 		return nil
 	})
 }
 
-// declarationOf also knows the bundled plugins that are not enabled, whose configs can still be stored.
+// declarationOf also knows the bundled plugins that are not enabled, whose configs can still be stored. It is nil for an unknown name.
 func declarationOf(plugins *pluginset.Set, name string) *pdk.Plugin {
-	if p := plugins.ByName(name); p != nil {
-		return p
-	}
-	return plugins.Declared(name)
+	return cmp.Or(plugins.ByName(name), plugins.Bundled().ByName(name))
 }
 
-// exceptionsOf returns routeLogin.Exceptions. p and o are the same config.
-func exceptionsOf(p *entity.Plugin, o schema.Object, declared *pdk.Plugin) []string {
+// exceptionsOf returns the routeLogin.Exceptions that a config has on every route.
+func exceptionsOf(o schema.Object, declared *pdk.Plugin) []string {
 	traits := declared.Traits
 	exceptions := []string{}
 	if traits.Anonymous != "" && schema.GetString(o, traits.Anonymous) != "" {
 		exceptions = append(exceptions, "anonymous")
 	}
-	if p.Condition != "" {
+	if schema.GetString(o, "condition") != "" {
 		exceptions = append(exceptions, "condition")
 	}
-	if p.LogOnly {
+	if o["log_only"] == true {
 		exceptions = append(exceptions, "log_only")
 	}
 	if traits.OptionalLogin || (traits.OptionalLoginIf != nil && traits.OptionalLoginIf(o)) {
@@ -160,8 +167,7 @@ func (x *loginIndex) describe(id string, route schema.Object) routeAuthenticatio
 	isRequired := true
 	for _, service := range x.servicesOf(id, route) {
 		refuses := false
-		for _, step := range x.stepsAt(id, route, service) {
-			login := x.logins[step.ID]
+		for _, login := range x.loginsAt(id, route, service) {
 			if login.isCustomCode {
 				customCode = appendOnce(customCode, login)
 				continue
@@ -190,17 +196,23 @@ func appendOnce(list []routeLogin, login routeLogin) []routeLogin {
 	return append(list, login)
 }
 
-// stepsAt returns the part of a route's plugin chain for one of its services that may authenticate.
-func (x *loginIndex) stepsAt(id string, route schema.Object, service string) []chainStep {
-	var configs []*entity.Plugin
+// loginsAt returns the part of a route's plugin chain for one of its services that may authenticate.
+func (x *loginIndex) loginsAt(id string, route schema.Object, service string) (logins []routeLogin) {
+	var configs []*chain.Config[*routeLogin]
 	for _, scope := range []entity.PluginScope{{Route: id, Service: service}, {Route: id}, {Service: service}, {}} {
-		for _, p := range x.configs[scope] {
-			if coversProtocols(p.Protocols, route) {
-				configs = append(configs, p)
-			}
-		}
+		configs = append(configs, x.configs[scope]...)
 	}
 
-	sortByPrecedence(configs)
-	return x.api.sortSteps(selectSteps(configs, nil, service))
+	mayBeServed := false
+	for _, step := range listedAt(id, route, service, configs) {
+		if step.Base.Value != nil {
+			login := *step.Base.Value
+			if mayBeServed {
+				login.Exceptions = append(slices.Clip(login.Exceptions), "ordering")
+			}
+			logins = append(logins, login)
+		}
+		mayBeServed = mayBeServed || (step.Base.Stage.Responds() && step.Base.Stage != chain.Placeholder)
+	}
+	return logins
 }

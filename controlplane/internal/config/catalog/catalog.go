@@ -48,6 +48,8 @@ type (
 	RoutePlugins = query.RoutePlugins
 	// PluginCount counts the configs of a plugin that are alike.
 	PluginCount = query.PluginCount
+	// GeneralPlugin describes an enabled config without a consumer or group.
+	GeneralPlugin = query.GeneralPlugin
 )
 
 // MaxPageSize is the largest ListOptions.Size.
@@ -78,9 +80,8 @@ type API interface {
 	// PluginsOfRoute describes the committed plugins whose scope includes a route and any of the services. Of those for
 	// consumers and groups, it counts the ones that isVisible accepts by ID and instance name; nil accepts all.
 	PluginsOfRoute(ctx context.Context, route string, services []string, isVisible func(id, name string) bool) (RoutePlugins, error)
-	// GeneralPlugins returns the IDs of the committed, enabled plugins without a consumer or group that isWanted accepts by
-	// name, route ID and service ID.
-	GeneralPlugins(ctx context.Context, isWanted func(name, route, service string) bool) (map[string]bool, error)
+	// GeneralPlugins returns the IDs of the committed, enabled plugins without a consumer or group that isWanted accepts.
+	GeneralPlugins(ctx context.Context, isWanted func(GeneralPlugin) bool) (map[string]bool, error)
 	// CountChildren returns how many entities of a kind refer to each parent in a foreign field. It reads only an index,
 	// so it also counts entities that have expired.
 	CountChildren(ctx context.Context, def *entity.Def, field string, parentIDs []string) (map[string]int, error)

@@ -87,7 +87,7 @@ func (c *Catalog) PluginsOfRoute(ctx context.Context, route string, services []s
 }
 
 // GeneralPlugins implements API.
-func (c *Catalog) GeneralPlugins(ctx context.Context, isWanted func(name, route, service string) bool) (map[string]bool, error) {
+func (c *Catalog) GeneralPlugins(ctx context.Context, isWanted func(GeneralPlugin) bool) (map[string]bool, error) {
 	if err := store.SyncOnce(ctx, c.o.Store); err != nil {
 		return nil, err
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -23,14 +25,20 @@ type PluginSummary struct {
 	counts map[string]int // by name
 	// general holds the enabled plugins without a consumer or group. perConsumer holds the other enabled
 	// plugins. Both maps are nil until the first call of indexByPlace.
-	general     map[pluginPlace][]generalPlugin
+	general     map[pluginPlace][]GeneralPlugin
 	perConsumer map[pluginPlace]configsByClass
 }
 
 // pluginPlace holds IDs; "" means all routes or services.
 type pluginPlace struct{ workspace, route, service string }
 
-type generalPlugin struct{ id, name string }
+// GeneralPlugin describes an enabled config without a consumer or group. Route and Service are IDs, or "" for all.
+type GeneralPlugin struct {
+	id string
+
+	Name, Route, Service string
+	HasOrdering          bool
+}
 
 // configsByClass groups the consumer and consumer group configs of one pluginPlace.
 type configsByClass map[pluginClass]instanceNames
@@ -41,23 +49,14 @@ type instanceNames map[string]string
 // pluginClass holds the fields that decide whether a config appears in a route's plugin chain, and as which step.
 // Consumer and consumer group configs of the same class are counted together.
 type pluginClass struct {
-	name      string
-	protocols protocolList
-	logOnly   bool
+	Name string
+	// Scope has anyCaller in place of the ID of a consumer or group.
+	Scope   entity.PluginScope
+	Traffic chain.Traffic
+	LogOnly bool
 }
 
-// protocolList is a space-separated list of protocols. Unlike a slice, it can be part of a map key.
-type protocolList string
-
-func joinProtocols(protocols []any) protocolList {
-	names := make([]string, len(protocols))
-	for i, protocol := range protocols {
-		names[i], _ = protocol.(string)
-	}
-	return protocolList(strings.Join(names, " "))
-}
-
-func (l protocolList) split() []string { return strings.Fields(string(l)) }
+const anyCaller = "any"
 
 // RoutePlugins describes the enabled plugins whose scope includes a route.
 type RoutePlugins struct {
@@ -67,14 +66,11 @@ type RoutePlugins struct {
 	PerConsumer []PluginCount
 }
 
-// PluginCount is the number of consumer and consumer group configs that share a Name, LogOnly, Service and Protocols.
+// PluginCount is the number of consumer and consumer group configs of one class.
 type PluginCount struct {
-	Name    string
-	LogOnly bool
-	// Service is the ID of the service that the configs are limited to, or "" for all services.
-	Service   string
-	Protocols []string
-	Count     int
+	pluginClass
+
+	Count int
 }
 
 // Names returns the names of the plugins that any workspace has.
@@ -110,13 +106,7 @@ func (s *PluginSummary) OfRoute(workspace, route string, services []string, isVi
 		}
 		for class, configs := range s.perConsumer[at] {
 			if n := countVisible(configs, isVisible); n > 0 {
-				out.PerConsumer = append(out.PerConsumer, PluginCount{
-					Name:      class.name,
-					LogOnly:   class.logOnly,
-					Service:   at.service,
-					Protocols: class.protocols.split(),
-					Count:     n,
-				})
+				out.PerConsumer = append(out.PerConsumer, PluginCount{class, n})
 			}
 		}
 	}
@@ -124,9 +114,8 @@ func (s *PluginSummary) OfRoute(workspace, route string, services []string, isVi
 	return out, nil
 }
 
-// General returns the IDs of a workspace's enabled plugins that have no consumer or group, and for whose name, route ID
-// and service ID isWanted is true.
-func (s *PluginSummary) General(workspace string, isWanted func(name, route, service string) bool) (map[string]bool, error) {
+// General returns the IDs of a workspace's enabled plugins that have no consumer or group, and that isWanted accepts.
+func (s *PluginSummary) General(workspace string, isWanted func(GeneralPlugin) bool) (map[string]bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -137,7 +126,7 @@ func (s *PluginSummary) General(workspace string, isWanted func(name, route, ser
 	ids := map[string]bool{}
 	for at, plugins := range s.general {
 		for _, p := range plugins {
-			if at.workspace == workspace && isWanted(p.name, at.route, at.service) {
+			if at.workspace == workspace && isWanted(p) {
 				ids[p.id] = true
 			}
 		}
@@ -148,7 +137,7 @@ func (s *PluginSummary) General(workspace string, isWanted func(name, route, ser
 // indexByPlace brings general and perConsumer up to date.
 func (s *PluginSummary) indexByPlace() error {
 	if s.general == nil {
-		s.general = map[pluginPlace][]generalPlugin{}
+		s.general = map[pluginPlace][]GeneralPlugin{}
 		s.perConsumer = map[pluginPlace]configsByClass{}
 		s.at = store.Position{}
 	}
@@ -205,7 +194,7 @@ func (s *PluginSummary) add(id string, body []byte) {
 		return
 	}
 	if class == (pluginClass{}) {
-		s.general[at] = append(s.general[at], generalPlugin{strings.Clone(id), schema.GetString(o, "name")})
+		s.general[at] = append(s.general[at], GeneralPlugin{strings.Clone(id), schema.GetString(o, "name"), at.route, at.service, o["ordering"] != nil})
 		return
 	}
 
@@ -229,7 +218,7 @@ func (s *PluginSummary) remove(id string, body []byte) {
 	}
 
 	_, at, class := classifyPlugin(body)
-	s.general[at] = slices.DeleteFunc(s.general[at], func(p generalPlugin) bool { return p.id == id })
+	s.general[at] = slices.DeleteFunc(s.general[at], func(p GeneralPlugin) bool { return p.id == id })
 	if len(s.general[at]) == 0 {
 		delete(s.general, at)
 	}
@@ -247,7 +236,8 @@ func pluginName(body []byte) string { return schema.GetString(schema.Peek(body, 
 
 // classifyPlugin returns a zero class for a plugin without a consumer or group.
 func classifyPlugin(body []byte) (o schema.Object, at pluginPlace, class pluginClass) {
-	o = schema.Peek(body, "name", "instance_name", "enabled", "log_only", "protocols", "route", "service", "consumer", "consumer_group", schema.WorkspaceID)
+	o = schema.Peek(body, "name", "instance_name", "enabled", "log_only", "protocols", "ordering",
+		"route", "service", "consumer", "consumer_group", schema.WorkspaceID)
 	at = pluginPlace{
 		workspace: schema.GetString(o, schema.WorkspaceID),
 		route:     schema.GetString(o, "route.id"),
@@ -257,11 +247,12 @@ func classifyPlugin(body []byte) (o schema.Object, at pluginPlace, class pluginC
 		return o, at, class
 	}
 
-	protocols, _ := o["protocols"].([]any)
-	class = pluginClass{
-		name:      schema.GetString(o, "name"),
-		protocols: joinProtocols(protocols),
-		logOnly:   o["log_only"] == true,
+	c := chain.DescribeStored(at, nil, o)
+	if c.Scope.Consumer != "" {
+		c.Scope.Consumer = anyCaller
 	}
-	return o, at, class
+	if c.Scope.ConsumerGroup != "" {
+		c.Scope.ConsumerGroup = anyCaller
+	}
+	return o, at, pluginClass{schema.GetString(o, "name"), c.Scope, c.Traffic, c.LogOnly}
 }
