@@ -214,7 +214,7 @@ func (w *managedWriter) checkReferences(writes []ManagedWrite) error {
 func (w *managedWriter) noteOrderings(writes []ManagedWrite) error {
 	for _, write := range writes {
 		hasOrdering := write.Kind == model.Plugins && write.Entity["ordering"] != nil
-		if hasOrdering && !conflict.KeepsOrdering(w.c.kinds.ByName[model.Plugins], w.tx, write.Entity) {
+		if hasOrdering && !conflict.KeepsOrdering(w.c.view, w.tx, write.Entity) {
 			w.ordered = append(w.ordered, write.Entity)
 		}
 	}

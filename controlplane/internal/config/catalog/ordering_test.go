@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/testkit"
 )
@@ -243,4 +244,33 @@ func TestControllerCanEditAPluginInAnUncoveredCycle(t *testing.T) {
 	w.wantManagedRejections("delete the override", nil, catalog.ManagedWrite{Ref: override.Ref})
 	member["instance_name"] = "edited"
 	w.wantManagedRejections("edit", nil, w.managedPut("plugins", 2, member))
+}
+
+func TestConfigsOfDifferentTrafficFormNoCycle(t *testing.T) {
+	w := newFixture(t)
+	ofStreams := scopedOrdering("global prometheus before cors")
+	ofStreams["protocols"] = []any{"tcp"}
+	stored := w.insert("plugins", ofStreams)
+	w.insert("plugins", scopedOrdering("global cors before prometheus"))
+
+	_, err := w.Update(t.Context(), w.def("plugins"), catalog.Key{ID: stored["id"].(string)}, catalog.Scope{}, schema.Object{"protocols": []any{"http"}})
+	if want := "prometheus before cors before prometheus"; !strings.Contains(refusal(err), want) {
+		t.Errorf("got %v, want the cycle %s", err, want)
+	}
+}
+
+func TestReviewNotesATagThatMakesARefusalAPlaceholder(t *testing.T) {
+	w := newFixture(t)
+	w.insert("plugins", schema.Object{"id": numberedID(1), "name": "request-termination"})
+
+	for tag, want := range map[string]int{"other": 0, entity.PlaceholderTag: 1} {
+		tagged := map[string][]schema.Object{"plugins": {{"id": numberedID(1), "name": "request-termination", "tags": []any{tag}}}}
+		preview, err := w.Preview(t.Context(), bulk.Declaration{Workspace: "default", Entities: bulk.Objects(tagged)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(preview.Notes) != want {
+			t.Errorf("tag %s: got the notes %v, want %d", tag, preview.Notes, want)
+		}
+	}
 }

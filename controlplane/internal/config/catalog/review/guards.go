@@ -3,6 +3,7 @@ package review
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -19,12 +21,16 @@ import (
 var verdictFields = []string{"config", "protocols", "condition", "ordering"}
 
 // guardKey is the name and scope of a guard, which outlast a change of its ID.
-type guardKey struct{ workspace, name, route, service, group, consumer string }
+type guardKey struct {
+	entity.PluginScope
+
+	workspace, name string
+}
 
 type guard struct {
 	subject
 
-	// verdict is a hash of its verdictFields.
+	// verdict is a hash of its verdictFields and its stage, which a tag can change.
 	verdict model.Hash
 }
 
@@ -50,20 +56,13 @@ func newGuardChanges() guardChanges {
 }
 
 func guardKeyOf(o schema.Object) guardKey {
-	return guardKey{
-		workspace: schema.GetString(o, schema.WorkspaceID),
-		name:      schema.GetString(o, "name"),
-		route:     model.RefID(o, "route"),
-		service:   model.RefID(o, "service"),
-		group:     model.RefID(o, "consumer_group"),
-		consumer:  model.RefID(o, model.FieldConsumer),
-	}
+	return guardKey{entity.PluginScopeOf(o), schema.GetString(o, schema.WorkspaceID), schema.GetString(o, "name")}
 }
 
 // fields returns the name and the scope as a plugin has them.
 func (g guardKey) fields() schema.Object {
 	o := schema.Object{"name": g.name}
-	for field, id := range map[string]string{"route": g.route, "service": g.service, "consumer_group": g.group, "consumer": g.consumer} {
+	for field, id := range map[string]string{"route": g.Route, "service": g.Service, "consumer_group": g.ConsumerGroup, "consumer": g.Consumer} {
 		if id != "" {
 			o[field] = schema.Object{"id": id}
 		}
@@ -74,10 +73,10 @@ func (g guardKey) fields() schema.Object {
 // scope returns the entities of the guard's scope, the least specific first. An absent one has no ID.
 func (g guardKey) scope() []model.Ref {
 	return []model.Ref{
-		{Kind: model.Services, ID: g.service},
-		{Kind: model.Routes, ID: g.route},
-		{Kind: entity.ConsumerGroups.Kind(), ID: g.group},
-		{Kind: model.Consumers, ID: g.consumer},
+		{Kind: model.Services, ID: g.Service},
+		{Kind: model.Routes, ID: g.Route},
+		{Kind: entity.ConsumerGroups.Kind(), ID: g.ConsumerGroup},
+		{Kind: model.Consumers, ID: g.Consumer},
 	}
 }
 
@@ -85,14 +84,10 @@ func (g guardKey) isScopedToAny(entities map[model.Ref]bool) bool {
 	return slices.ContainsFunc(g.scope(), func(ref model.Ref) bool { return entities[ref] })
 }
 
-func (g guardKey) precedence() int {
-	return entity.PluginScope{Service: g.service, Route: g.route, ConsumerGroup: g.group, Consumer: g.consumer}.Precedence()
-}
-
 // overlaps reports whether a request can be in the scopes of both guards.
 func (g guardKey) overlaps(other guardKey) bool {
 	agree := func(a, b string) bool { return a == "" || b == "" || a == b }
-	return agree(g.route, other.route) && agree(g.service, other.service) && agree(g.group, other.group) && agree(g.consumer, other.consumer)
+	return agree(g.Route, other.Route) && agree(g.Service, other.Service) && agree(g.ConsumerGroup, other.ConsumerGroup) && agree(g.Consumer, other.Consumer)
 }
 
 // anyID stands for every entity of a kind in the result of overlapping.
@@ -101,11 +96,12 @@ const anyID = "*"
 // overlapping returns all keys with the guard's name that overlap it.
 func (g guardKey) overlapping() (keys []guardKey) {
 	choices := func(id string) []string { return []string{"", cmp.Or(id, anyID)} }
-	for _, route := range choices(g.route) {
-		for _, service := range choices(g.service) {
-			for _, group := range choices(g.group) {
-				for _, consumer := range choices(g.consumer) {
-					keys = append(keys, guardKey{g.workspace, g.name, route, service, group, consumer})
+	for _, route := range choices(g.Route) {
+		for _, service := range choices(g.Service) {
+			for _, group := range choices(g.ConsumerGroup) {
+				for _, consumer := range choices(g.Consumer) {
+					scope := entity.PluginScope{Route: route, Service: service, ConsumerGroup: group, Consumer: consumer}
+					keys = append(keys, guardKey{scope, g.workspace, g.name})
 				}
 			}
 		}
@@ -135,12 +131,13 @@ func (r *Reviewer) noteGuardChange(ref model.Ref, before, after []byte) {
 func (r *Reviewer) addGuard(guards map[guardKey]guard, k *model.Kind, id string, body []byte) {
 	o, _ := schema.DecodeObject(body) // nil if it is absent
 	if r.denials.IsGuard(o) {
-		guards[guardKeyOf(o)] = guard{newSubject(k, id, o), verdictOf(o)}
+		guards[guardKeyOf(o)] = guard{newSubject(k, id, o), verdictOf(r.view.Kinds, o)}
 	}
 }
 
-func verdictOf(plugin schema.Object) model.Hash {
-	return model.HashOf("", model.KeyOfFields(verdictFields, plugin))
+func verdictOf(kinds *model.Kinds, plugin schema.Object) model.Hash {
+	config := chain.DescribeStored(plugin, kinds.Bundled.ByName(schema.GetString(plugin, "name")), plugin)
+	return model.HashOf(fmt.Sprint(config.Stage), model.KeyOfFields(verdictFields, plugin))
 }
 
 // reviewGuards notes each guard that stops running for requests that remain, or judges them differently.
@@ -185,11 +182,11 @@ func sortedKeysOf(guards map[guardKey]guard) []guardKey {
 func (r *Reviewer) reviewOverrides(tx store.Tx, stored *storedGuards, added []guardKey) {
 	for _, key := range added {
 		reach := key
-		if key.route != "" && key.service == "" {
-			body, _ := tx.Get(model.Routes, key.route) // it is not new
-			reach.service = model.RefID(schema.Peek(body, "service"), "service")
+		if key.Route != "" && key.Service == "" {
+			body, _ := tx.Get(model.Routes, key.Route) // it is not new
+			reach.Service = model.RefID(schema.Peek(body, "service"), "service")
 		}
-		if r.overrides(stored, reach, key.precedence()) {
+		if r.overrides(stored, reach, key.Precedence()) {
 			r.note(r.guards.after[key].subject, "changes an access rule: it replaces a less specific config")
 		}
 	}
@@ -198,7 +195,7 @@ func (r *Reviewer) reviewOverrides(tx store.Tx, stored *storedGuards, added []gu
 // overrides reports whether a stored guard with a lower precedence remains, and applies to some requests in reach.
 func (r *Reviewer) overrides(stored *storedGuards, reach guardKey, precedence int) bool {
 	isOverridden := func(other guardKey) bool {
-		if !reach.overlaps(other) || other.precedence() >= precedence || stored.find(other) == nil {
+		if !reach.overlaps(other) || other.Precedence() >= precedence || stored.find(other) == nil {
 			return false
 		}
 		_, remains := r.verdictAfter(stored, other)
@@ -211,7 +208,7 @@ func (r *Reviewer) overrides(stored *storedGuards, reach guardKey, precedence in
 		if !isOpen && isOverridden(other) {
 			return true
 		}
-		if isOpen && other.precedence() < precedence {
+		if isOpen && other.Precedence() < precedence {
 			needsScan = true
 		}
 	}

@@ -60,8 +60,8 @@ func (c *routeChanges) allMoves() []routeMove {
 // guardsAt returns the keys under which a guard like the given one applies to a route, the most specific first.
 func (p routePlace) guardsAt(like guardKey) (keys []guardKey) {
 	for _, scope := range [][2]string{{p.route, p.service}, {p.route, ""}, {"", p.service}, {"", ""}} {
-		like.route = scope[0]
-		like.service = scope[1]
+		like.Route = scope[0]
+		like.Service = scope[1]
 		keys = append(keys, like)
 	}
 	return keys
@@ -74,7 +74,7 @@ func (r *Reviewer) reviewRoutes(stored *storedGuards, moves []routeMove) {
 		for _, former := range slices.Concat(stored.scopedTo("route", move.from.route), stored.scopedTo("service", move.from.service)) {
 			key := former.key
 			verdict, remains := r.verdictAfter(stored, move.to.guardsAt(key)...)
-			if !stored.decides(key, move.from) || r.guards.deleted[model.Ref{Kind: model.Consumers, ID: key.consumer}] {
+			if !stored.decides(key, move.from) || r.guards.deleted[model.Ref{Kind: model.Consumers, ID: key.Consumer}] {
 				continue
 			}
 			switch {

@@ -54,7 +54,7 @@ func (s *storedGuards) load(id string) *storedGuard {
 	s.err = cmp.Or(s.err, err)
 	o, _ := schema.DecodeObject(body) // an invalid body is no guard
 	if s.denials.IsGuard(o) {
-		found = &storedGuard{guardKeyOf(o), verdictOf(o)}
+		found = &storedGuard{guardKeyOf(o), verdictOf(s.denials.Kinds, o)}
 	}
 	s.byID[id] = found
 	return found
@@ -84,7 +84,7 @@ func (s *storedGuards) scopedTo(field, parent string) []*storedGuard {
 	s.err = cmp.Or(s.err, err)
 	for _, id := range ids {
 		found := s.load(id)
-		if found != nil && (field != "service" || found.key.route == "") {
+		if found != nil && (field != "service" || found.key.Route == "") {
 			guards = append(guards, found)
 		}
 	}
@@ -127,7 +127,7 @@ func (s *storedGuards) guardedGroups(workspace string, groups []string) map[stri
 		if !s.denials.IsGuard(o) || s.plugins.Workspace(o) != workspace {
 			return true
 		}
-		for _, group := range append(s.denials.Names(o), guardKeyOf(o).group) {
+		for _, group := range append(s.denials.Names(o), guardKeyOf(o).ConsumerGroup) {
 			guarded[group] = group != ""
 		}
 		return true

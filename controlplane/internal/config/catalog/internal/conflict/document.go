@@ -56,18 +56,19 @@ func (d *Document) RecordRoute(id string, o schema.Object) {
 
 // deferredOrdering is a declared plugin whose ordering is checked once all plugins are known.
 type deferredOrdering struct {
-	orderedPlugin
 	Declared
+
+	config orderedPlugin
 }
 
 // addOrdering indexes a declared plugin, or leaves it to CheckOrderings if it has an ordering.
 func (d *Document) addOrdering(p Declared, out schema.Object) {
-	own, ok := toOrderedPlugin(out)
-	if !ok {
+	own := toOrderedPlugin(d.View, out)
+	if own == nil {
 		return
 	}
-	if own.ordering != nil {
-		d.deferred = append(d.deferred, deferredOrdering{own, p})
+	if own.Ordering != nil {
+		d.deferred = append(d.deferred, deferredOrdering{p, own})
 		return
 	}
 	d.plugins.add(own)
@@ -90,18 +91,18 @@ func (d *Document) CheckOrderings(ctx context.Context, refuse func(Declared, err
 	}
 
 	for _, w := range d.deferred {
-		if err := cycleError(d.plugins.cycleInScope(w.orderedPlugin)); err != nil {
+		if err := cycleError(d.plugins.cycleInScope(w.config)); err != nil {
 			refuse(w.Declared, err)
 			continue
 		}
-		d.plugins.add(w.orderedPlugin)
+		d.plugins.add(w.config)
 	}
 
 	for _, w := range d.deferred {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if cycle := d.plugins.cycleOnAnyRoute(w.orderedPlugin); cycle != nil {
+		if cycle := d.plugins.cycleOnAnyRoute(w.config); cycle != nil {
 			warn(w.Index, describeCycle(cycle))
 		}
 	}

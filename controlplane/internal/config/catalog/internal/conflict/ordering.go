@@ -1,7 +1,6 @@
 package conflict
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/query"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -31,8 +31,8 @@ func (e candidate) checkPlugin() error {
 		return nil
 	}
 
-	own, ok := toOrderedPlugin(e.out)
-	if !ok || own.ordering == nil {
+	own := toOrderedPlugin(e.view, e.out)
+	if own == nil || own.Ordering == nil {
 		return nil
 	}
 
@@ -43,7 +43,7 @@ func (e candidate) checkPlugin() error {
 
 	var index orderingIndex
 	index.add(others...)
-	if KeepsOrdering(e.k, e.tx, e.out) { // a restore has already stored the plugin
+	if KeepsOrdering(e.view, e.tx, e.out) { // a restore has already stored the plugin
 		return cycleError(index.cycleInScope(own))
 	}
 	return cycleError(index.cycleOnAnyRoute(own))
@@ -71,8 +71,8 @@ func CheckOrderings(view *query.View, tx store.Tx, written []schema.Object, refu
 	var closing []orderedPlugin
 	var closingIDs []string
 	for _, o := range written {
-		own, ok := toOrderedPlugin(o)
-		if !ok {
+		own := toOrderedPlugin(view, o)
+		if own == nil {
 			continue
 		}
 		if index.cycleOnAnyRoute(own) == nil {
@@ -93,14 +93,19 @@ func CheckOrderings(view *query.View, tx store.Tx, written []schema.Object, refu
 }
 
 // KeepsOrdering reports whether a plugin has the ordering and scope of its stored version.
-func KeepsOrdering(k *model.Kind, tx store.Tx, o schema.Object) bool {
+func KeepsOrdering(view *query.View, tx store.Tx, o schema.Object) bool {
+	k := view.Kinds.ByName[model.Plugins]
 	stored, err := k.Load(tx, k.ID(o))
 	if err != nil {
 		return false
 	}
-	before, _ := toOrderedPlugin(stored)
-	after, _ := toOrderedPlugin(o)
-	return reflect.DeepEqual(before, after)
+
+	before := toOrderedPlugin(view, stored)
+	after := toOrderedPlugin(view, o)
+	if before == nil || after == nil {
+		return before == after
+	}
+	return stepNameOf(before) == stepNameOf(after) && before.Scope == after.Scope && reflect.DeepEqual(before.Ordering, after.Ordering)
 }
 
 // cycleError returns nil if there is no cycle.
@@ -119,7 +124,7 @@ func describeCycle(cycle []string) string {
 func orderedPlugins(view *query.View, tx store.Tx, k *model.Kind, except func(id string) bool) (out []orderedPlugin, err error) {
 	err = k.ListCandidates(tx, view.Workspace, func(id string, body []byte) bool {
 		o := schema.Peek(body, orderedFields...)
-		if p, ok := toOrderedPlugin(o); ok && k.InWorkspace(o, view.Workspace) && !except(id) {
+		if p := toOrderedPlugin(view, o); p != nil && k.InWorkspace(o, view.Workspace) && !except(id) {
 			out = append(out, p)
 		}
 		return true
@@ -129,54 +134,33 @@ func orderedPlugins(view *query.View, tx store.Tx, k *model.Kind, except func(id
 
 // orderedFields are the fields that orderedPlugins and toOrderedPlugin read.
 var orderedFields = []string{
-	schema.WorkspaceID, "name", "enabled", "log_only", "ordering", "route", "service", "consumer", "consumer_group",
+	schema.WorkspaceID, "name", "enabled", "log_only", "ordering", "protocols", "route", "service", "consumer", "consumer_group",
 }
 
-// orderedPlugin holds the plugin fields that the cycle check needs.
-type orderedPlugin struct {
-	name, route, service string
-	ordering             *entity.Ordering
+// orderedPlugin is an enabled config without a consumer or group.
+type orderedPlugin = *chain.Config[struct{}]
+
+// toOrderedPlugin returns nil for any other config. A cycle does not depend on priorities, so custom plugins need no declaration.
+func toOrderedPlugin(view *query.View, o schema.Object) orderedPlugin {
+	if o["enabled"] == false || entity.PluginScopeOf(o).IsPerConsumer() {
+		return nil
+	}
+	return chain.DescribeStored(struct{}{}, view.Kinds.Bundled.ByName(schema.GetString(o, "name")), o)
 }
 
-func toOrderedPlugin(o schema.Object) (p orderedPlugin, ok bool) {
-	if o["enabled"] == false || model.RefID(o, "consumer") != "" || model.RefID(o, "consumer_group") != "" {
-		return p, false
-	}
-	p = orderedPlugin{route: model.RefID(o, "route"), service: model.RefID(o, "service")}
-	p.name = entity.StepName(schema.GetString(o, "name"), o["log_only"] == true)
-	if ordering, has := o["ordering"].(schema.Object); has {
-		p.ordering = &entity.Ordering{Before: namesByPhase(ordering["before"]), After: namesByPhase(ordering["after"])}
-	}
-	return p, true
-}
-
-func namesByPhase(v any) map[string][]string {
-	phases, _ := v.(schema.Object)
-	out := map[string][]string{}
-	for phase, list := range phases {
-		names, _ := list.([]any)
-		for _, name := range names {
-			if s, ok := name.(string); ok {
-				out[phase] = append(out[phase], s)
-			}
-		}
-	}
-	return out
-}
+func stepNameOf(p orderedPlugin) string { return entity.StepName(p.Plugin.Name, p.LogOnly) }
 
 // orderingIndex indexes plugins by scope, so that checking one plugin does not visit all others.
 type orderingIndex struct {
-	byScope map[pluginScope][]orderedPlugin
+	byScope map[entity.PluginScope][]orderedPlugin
 	// routes and services hold the IDs of those that have a plugin with an ordering, up to maxRouteServicePairs
 	// each.
 	routes, services []string
 }
 
-type pluginScope struct{ route, service string }
-
 func (o *orderingIndex) add(plugins ...orderedPlugin) {
 	if o.byScope == nil {
-		o.byScope = map[pluginScope][]orderedPlugin{}
+		o.byScope = map[entity.PluginScope][]orderedPlugin{}
 	}
 	appendUnique := func(ids []string, id string) []string {
 		if id == "" || len(ids) == maxRouteServicePairs || slices.Contains(ids, id) {
@@ -185,30 +169,33 @@ func (o *orderingIndex) add(plugins ...orderedPlugin) {
 		return append(ids, id)
 	}
 	for _, p := range plugins {
-		scope := pluginScope{p.route, p.service}
-		o.byScope[scope] = append(o.byScope[scope], p)
-		if p.ordering != nil {
-			o.routes = appendUnique(o.routes, p.route)
-			o.services = appendUnique(o.services, p.service)
+		o.byScope[p.Scope] = append(o.byScope[p.Scope], p)
+		if p.Ordering != nil {
+			o.routes = appendUnique(o.routes, p.Scope.Route)
+			o.services = appendUnique(o.services, p.Scope.Service)
 		}
 	}
 }
 
 // cycleInScope returns a cycle through a plugin among the orderings of its own scope, or nil.
 func (o *orderingIndex) cycleInScope(own orderedPlugin) []string {
-	others := slices.Clone(o.byScope[pluginScope{own.route, own.service}])
-	return findCycle(own, slices.DeleteFunc(others, func(p orderedPlugin) bool { return p.ordering == nil }))
+	others := slices.Clone(o.byScope[own.Scope])
+	return findCycle(own.Scope, own, slices.DeleteFunc(others, func(p orderedPlugin) bool { return p.Ordering == nil }))
 }
 
 // cycleOnAnyRoute returns a cycle through a plugin, or nil. It looks at each route and service where the
 // plugin may run together with other plugins that have an ordering.
 func (o *orderingIndex) cycleOnAnyRoute(own orderedPlugin) []string {
-	routes := []string{own.route}
-	services := []string{own.service}
-	if own.route == "" {
+	if cycle := o.cycleInScope(own); cycle != nil {
+		return cycle // a chain reports only one cycle, so one across scopes could hide it
+	}
+
+	routes := []string{own.Scope.Route}
+	services := []string{own.Scope.Service}
+	if own.Scope.Route == "" {
 		routes = append(routes, o.routes...)
 	}
-	if own.service == "" {
+	if own.Scope.Service == "" {
 		services = append(services, o.services...)
 	}
 
@@ -219,9 +206,10 @@ func (o *orderingIndex) cycleOnAnyRoute(own orderedPlugin) []string {
 			if pairs > maxRouteServicePairs {
 				return nil // stop checking; if there is a cycle, data planes fall back to plugin priorities
 			}
-			others := slices.Concat(o.byScope[pluginScope{route, service}],
-				o.byScope[pluginScope{route: route}], o.byScope[pluginScope{service: service}], o.byScope[pluginScope{}])
-			if cycle := findCycle(own, others); cycle != nil {
+			at := entity.PluginScope{Route: route, Service: service}
+			others := slices.Concat(o.byScope[at],
+				o.byScope[entity.PluginScope{Route: route}], o.byScope[entity.PluginScope{Service: service}], o.byScope[entity.PluginScope{}])
+			if cycle := findCycle(at, own, others); cycle != nil {
 				return cycle
 			}
 		}
@@ -230,56 +218,15 @@ func (o *orderingIndex) cycleOnAnyRoute(own orderedPlugin) []string {
 	return nil
 }
 
-// findCycle is a depth-first search for a path from own back to itself, among plugins that apply to one route.
-// Of those with one name, only the most specific counts.
-func findCycle(own orderedPlugin, others []orderedPlugin) []string {
-	unvisited := map[string]orderedPlugin{own.name: own}
-	for _, p := range others {
-		if old, ok := unvisited[p.name]; !ok || p.specificity() > old.specificity() {
-			unvisited[p.name] = p
+// findCycle returns the cycle in the chain of a route and service, from own back to itself. It is nil unless own is a part of it.
+func findCycle(at entity.PluginScope, own orderedPlugin, others []orderedPlugin) []string {
+	configs := append([]orderedPlugin{own}, others...)
+	for _, traffic := range []chain.Traffic{chain.Requests, chain.WebSockets, chain.Streams} {
+		c := chain.Resolve(chain.Place{Route: at.Route, Service: at.Service, Traffic: traffic}, configs)
+		start := slices.Index(c.Cycle, stepNameOf(own))
+		if start >= 0 && slices.ContainsFunc(c.Steps, func(s chain.Step[struct{}]) bool { return s.Base == own }) {
+			return slices.Concat(c.Cycle[start:], c.Cycle[1:start+1])
 		}
 	}
-	if unvisited[own.name] != own {
-		return nil
-	}
-
-	names := slices.Sorted(maps.Keys(unvisited))
-	var pathFrom func(p orderedPlugin) []string
-	pathFrom = func(p orderedPlugin) []string {
-		delete(unvisited, p.name)
-		if p.runsBefore(own) {
-			return []string{p.name, own.name}
-		}
-		for _, name := range names {
-			next, ok := unvisited[name]
-			if !ok || !p.runsBefore(next) {
-				continue
-			}
-			if path := pathFrom(next); path != nil {
-				return slices.Insert(path, 0, p.name)
-			}
-		}
-		return nil
-	}
-
-	return pathFrom(own)
-}
-
-func (p orderedPlugin) specificity() int {
-	n := 0
-	if p.route != "" {
-		n += 2
-	}
-	if p.service != "" {
-		n++
-	}
-	return n
-}
-
-// runsBefore reports whether the ordering of either plugin puts p before other.
-func (p orderedPlugin) runsBefore(other orderedPlugin) bool {
-	if p.ordering != nil && slices.Contains(p.ordering.Before[entity.OrderedPhase], other.name) {
-		return true
-	}
-	return other.ordering != nil && slices.Contains(other.ordering.After[entity.OrderedPhase], p.name)
+	return nil
 }
