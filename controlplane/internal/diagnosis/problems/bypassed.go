@@ -29,7 +29,7 @@ func (q *search) bypassedGuards(s *summary) []finding {
 		return nil
 	}
 
-	lacks := b.guard.position.name
+	lacks := b.guard.name
 	if b.differs {
 		lacks = "this route's config of " + lacks
 	}
@@ -107,7 +107,7 @@ type guardSet []*summary
 
 func (x *index) guardsAt(at place) (set guardSet) {
 	for s := range x.pluginsAt(at, guardsOn, "") {
-		i := set.indexOf(s.position.name)
+		i := set.indexOf(s.name)
 		switch {
 		case i < 0:
 			set = append(set, s)
@@ -119,7 +119,7 @@ func (x *index) guardsAt(at place) (set guardSet) {
 }
 
 func (set guardSet) indexOf(name string) int {
-	return slices.IndexFunc(set, func(s *summary) bool { return s.position.name == name })
+	return slices.IndexFunc(set, func(s *summary) bool { return s.name == name })
 }
 
 // endsAllRequests reports whether no request reaches the backend.
@@ -148,11 +148,11 @@ func missingGuard(loss takeover.Loss, own, broader guardSet) (b bypass) {
 
 		// Another plugin that runs on both routes is an addition to s, and no alternative.
 		isEqual := func(other *summary) bool {
-			isAlternative := other.guard.refuses && other.guard.job == s.guard.job && own.indexOf(other.position.name) < 0
-			return (isAlternative || other.position.name == s.position.name) && other.guard.standsInFor(s.guard)
+			isAlternative := other.guard.refuses && other.guard.job == s.guard.job && own.indexOf(other.name) < 0
+			return (isAlternative || other.name == s.name) && other.guard.standsInFor(s.guard)
 		}
-		if !slices.ContainsFunc(broader, isEqual) && (b.guard == nil || s.position.builtIn > b.guard.position.builtIn) {
-			b = bypass{loss, s, broader.indexOf(s.position.name) >= 0}
+		if !slices.ContainsFunc(broader, isEqual) && (b.guard == nil || s.config.Plugin.Priority > b.guard.config.Plugin.Priority) {
+			b = bypass{loss, s, broader.indexOf(s.name) >= 0}
 		}
 	}
 	return b
@@ -184,7 +184,7 @@ func (x *index) bypassedThrough(s *summary) (routes []*summary) {
 	for _, id := range ids {
 		route := x.entities[ref{kindRoutes, id}]
 		b := x.bypassOf(route)
-		if b.guard != nil && (s.guard == nil || s.position.name == b.guard.position.name) {
+		if b.guard != nil && (s.guard == nil || s.name == b.guard.name) {
 			routes = append(routes, route)
 		}
 		if len(routes) == maxCaused {

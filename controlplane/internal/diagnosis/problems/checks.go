@@ -138,7 +138,7 @@ var checks = map[check]struct {
 		Warning,
 		"Open route",
 		"A route whose [several authentication plugins](../how-to/authentication.md#key-or-jwt) all let a request without credentials pass. It is not " +
-			"reported if something else may refuse the request, such as `acl`, `opa` or custom code.",
+			"reported if something else may refuse the request before a plugin or the upstream responds, such as `acl`, `opa` or custom code.",
 		"To require one of the logins, add request-termination with status_code 401 to the anonymous consumer. If the route is public, tag it allow-open_authentication.",
 	},
 	hiddenPlugin: {

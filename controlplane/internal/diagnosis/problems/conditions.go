@@ -3,7 +3,6 @@ package problems
 import (
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
@@ -75,15 +74,10 @@ func (q *search) absentConsumer(s *summary) []finding {
 		return nil
 	}
 
-	at := s.position
-	if at.priority == math.MaxInt { // its order is unknown
-		at.priority = math.MinInt
-	}
-	at.excludesOwn = true
-	switch {
-	case q.hasLogin(s, at):
+	switch q.loginOf(s) {
+	case earlyLogin, loginBetweenVisits:
 		return nil
-	case q.hasLogin(s, position{name: at.name, priority: math.MinInt, excludesOwn: true}):
+	case lateLogin:
 		return []finding{lateConsumerFinding}
 	}
 	return []finding{noConsumerFinding}

@@ -7,9 +7,7 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/tidwall/gjson"
-
-	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -41,15 +39,15 @@ type guard struct {
 	mayHide bool
 }
 
-// inspectGuard runs after inspectPlugin. body is the encoded form of o.
-func (s *summary) inspectGuard(o schema.Object, body []byte, plugins *pluginset.Set) {
-	name := s.position.name
-	if o["log_only"] == true || plugins.Role(name) == pdk.RoleOptional {
+// inspectGuard runs after inspectPlugin.
+func (s *summary) inspectGuard(o schema.Object, plugins *pluginset.Set) {
+	name := s.name
+	if s.config.LogOnly || plugins.Role(name) == pdk.RoleOptional {
 		return
 	}
 
 	traits := plugins.Declared(name).Traits
-	scope := s.pluginScope(o)
+	scope := s.config.Scope
 	condition := text(o, "condition")
 	g := &guard{
 		owner:        scope.Consumer + scope.ConsumerGroup,
@@ -65,7 +63,7 @@ func (s *summary) inspectGuard(o schema.Object, body []byte, plugins *pluginset.
 	}
 	g.yields = g.anonymous != "" || traits.OptionalLogin
 	g.namesGroups = traits.NamesGroups != nil && traits.NamesGroups(o)
-	g.refuses = pluginset.IsGuardWith(plugins.Declared(name), []byte(gjson.GetBytes(body, "config").Raw))
+	g.refuses = s.config.IsGuard
 	g.authorizes = g.refuses && plugins.Role(name) == pdk.RoleAuthorization
 	if trigger := text(o, traits.Trigger); condition != "" || trigger != "" {
 		g.filter = maphash.String(seed, condition+"\n"+trigger)
@@ -103,10 +101,6 @@ func jobOf(p *pdk.Plugin, name string) string {
 	return name
 }
 
-func (s *summary) pluginScope(o schema.Object) entity.PluginScope {
-	return entity.PluginScope{Service: s.service, Route: s.route, ConsumerGroup: text(o, "consumer_group.id"), Consumer: text(o, "consumer.id")}
-}
-
 // place is a route with the service that a request goes to, which may be "".
 type place struct{ workspace, route, service string }
 
@@ -118,24 +112,31 @@ func (at place) scopes() []string {
 	return []string{at.route, at.workspace, at.service}
 }
 
-// guardedPart returns a place without its route and service, unless a guard names them. Places with an equal
-// result have the same guards.
+// guardedPart returns a place without its route and service, unless a guard or a config without an owner names them.
+// Places with an equal result and the same traffic have the same guards, in the same order.
 func (x *index) guardedPart(at place) place {
-	if len(x.groups[groupOf(guardsNaming, at.route)]) > 0 {
+	isNamed := func(id string) bool {
+		return len(x.groups[groupOf(guardsNaming, id)])+len(x.groups[groupOf(pluginsOn, id)]) > 0
+	}
+	if isNamed(at.route) {
 		return at
 	}
 	at.route = ""
-	if len(x.groups[groupOf(guardsNaming, at.service)]) == 0 {
+	if !isNamed(at.service) {
 		at.service = ""
 	}
 	return at
 }
 
-// appliesAt reports whether the route and service of a plugin of the same workspace match.
-func (s *summary) appliesAt(at place) bool {
-	routeMatches := s.route == "" || s.route == at.route
-	serviceMatches := s.service == "" || s.service == at.service
-	return routeMatches && serviceMatches
+const anyTraffic = chain.Requests | chain.WebSockets | chain.Streams
+
+// chainPlace adds the traffic of a place's route. Without a route, it can have any.
+func (x *index) chainPlace(at place) chain.Place {
+	traffic := anyTraffic
+	if route := x.entities[ref{kindRoutes, at.route}]; route != nil {
+		traffic = route.traffic
+	}
+	return chain.Place{Route: at.route, Service: at.service, Traffic: traffic}
 }
 
 // placesOf returns the places in a plugin's scope that serve requests.
@@ -155,7 +156,7 @@ func (x *index) placesOf(plugin *summary) (places []place) {
 
 		for _, target := range x.targetsOf(route) {
 			at := place{plugin.workspace, target.route, target.service}
-			if plugin.appliesAt(at) && x.isServed(target) {
+			if plugin.config.AppliesAt(x.chainPlace(at)) && x.isServed(target) {
 				places = append(places, at)
 			}
 		}
@@ -175,9 +176,10 @@ func (x *index) targetsOf(route *summary) []*summary {
 // pluginsAt yields the plugins of relation r that apply at a place. The keys of r must be prefix followed by a scope.
 func (x *index) pluginsAt(at place, r relation, prefix string) iter.Seq[*summary] {
 	return func(yield func(*summary) bool) {
+		where := x.chainPlace(at)
 		for _, scope := range at.scopes() {
 			for _, s := range x.groups[groupOf(r, prefix+scope)] {
-				if s.appliesAt(at) && !yield(s) {
+				if s.config.AppliesAt(where) && !yield(s) {
 					return
 				}
 			}
@@ -189,10 +191,10 @@ func (x *index) pluginsAt(at place, r relation, prefix string) iter.Seq[*summary
 // It passes over except, which may be nil.
 func (x *index) chosenAt(at place, name, owner string, except *summary) (chosen *summary) {
 	for s := range x.pluginsAt(at, guardsOn, owner) {
-		if s == except || s.position.name != name {
+		if s == except || s.name != name {
 			continue
 		}
-		if chosen == nil || s.guard.precedence > chosen.guard.precedence {
+		if chosen == nil || s.config.Replaces(chosen.config) {
 			chosen = s
 		}
 	}
@@ -201,5 +203,5 @@ func (x *index) chosenAt(at place, name, owner string, except *summary) (chosen 
 
 // isChosenAt reports whether no other config of its owner takes the place of a guard.
 func (x *index) isChosenAt(at place, s *summary) bool {
-	return x.chosenAt(at, s.position.name, s.guard.owner, nil) == s
+	return x.chosenAt(at, s.name, s.guard.owner, nil) == s
 }

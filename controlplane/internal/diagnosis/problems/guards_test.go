@@ -126,6 +126,73 @@ func TestEveryLoginWithAnAnonymousConsumerCanOpenARoute(t *testing.T) {
 	}
 }
 
+func TestOpenAuthenticationFollowsTheChain(t *testing.T) {
+	t.Parallel()
+	const (
+		lambda      = `"name":"aws-lambda"`
+		acl         = `"name":"acl","config":{"allow":["g"]}`
+		refusal     = `"name":"request-termination","config":{"status_code":401}`
+		ofGuest     = `,"consumer":{"id":"guest"}`
+		placeholder = refusal + `,"tags":["` + entity.PlaceholderTag + `"]`
+		beforeACL   = `,"ordering":{"before":{"access":["acl"]}}`
+	)
+
+	c := newChecker(t)
+	for _, row := range []struct {
+		configs []string
+		open    bool
+	}{
+		{[]string{lambda}, true},
+		{[]string{lambda, refusal}, false},
+		{[]string{lambda, refusal + ofGuest}, false},
+		{[]string{lambda, `"name":"request-termination","config":{"status_code":302}` + ofGuest}, false},
+		{[]string{lambda, `"name":"post-function"`}, false},
+		{[]string{lambda, acl}, false},
+		{[]string{lambda + beforeACL, acl}, true},
+		{[]string{lambda + beforeACL, acl, refusal + ofGuest}, true},
+		{[]string{lambda + `,"ordering":{"before":{"access":["*"]}}`, `"name":"hmac-auth"`}, true},
+		{[]string{placeholder}, false},
+		{[]string{lambda, placeholder}, true},
+		{[]string{`"name":"redirect"`, `"name":"request-termination","config":{"status_code":500,"message":"no existing backendRef provided"}`}, true},
+		{[]string{lambda, `"name":"request-termination","config":{"status_code":200}`}, true},
+		{[]string{acl + `,"protocols":["ws"]`}, true},
+	} {
+		entities := []string{
+			`consumers guest {"id":"guest"}`, `routes r {"protocols":["http"]}`,
+			`plugins key {"name":"key-auth","config":{"anonymous":"guest"}}`, `plugins basic {"name":"basic-auth","config":{"anonymous":"guest"}}`,
+		}
+		for i, config := range row.configs {
+			entities = append(entities, fmt.Sprintf("plugins p%d {%s}", i, config))
+		}
+		if got := idsWith(drafted(t, c, entities), "open_authentication"); (len(got) > 0) != row.open {
+			t.Errorf("%v: got the problem for %v, want open = %v", row.configs, got, row.open)
+		}
+	}
+}
+
+func TestLateAuthenticationFollowsTheChain(t *testing.T) {
+	t.Parallel()
+	const acl = `"name":"acl","config":{"allow":["g"]}`
+	c := newChecker(t)
+	for _, row := range []struct {
+		configs []string
+		late    bool
+	}{
+		{[]string{`"name":"ip-restriction"`, `"name":"ip-restriction","consumer":{"id":"ann"}`}, false},
+		{[]string{acl + `,"ordering":{"before":{"access":["cors"]}}`}, false},
+		{[]string{acl + `,"ordering":{"before":{"access":["cors"]}}`, `"name":"cors"`}, true},
+		{[]string{acl, `"name":"zipkin","ordering":{"after":{"access":["acl"]}}`}, true},
+	} {
+		entities := []string{`routes r {}`, `plugins key {"name":"key-auth"}`}
+		for i, config := range row.configs {
+			entities = append(entities, fmt.Sprintf("plugins p%d {%s}", i, config))
+		}
+		if got := idsWith(drafted(t, c, entities), "late_authentication"); (len(got) > 0) != row.late {
+			t.Errorf("%v: got the problem for %v, want late = %v", row.configs, got, row.late)
+		}
+	}
+}
+
 // BenchmarkGuards checks a sound configuration in which each of 5,000 consumers must be compared with 5,000 routes.
 func BenchmarkGuards(b *testing.B) {
 	const size = 5000

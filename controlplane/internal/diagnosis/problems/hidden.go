@@ -1,5 +1,7 @@
 package problems
 
+import "github.com/sluice-gateway/sluice/shared/match/chain"
+
 // Of several configs of a plugin, only the most specific runs, even if its condition is false. This file finds
 // the guards that such a config turns off. Both get a finding, so that the write of either is warned.
 
@@ -43,12 +45,8 @@ type placedGuard struct {
 
 // knowsConsumer reports whether a guard runs after a login. Otherwise no consumer's or group's config replaces it.
 func (x *index) knowsConsumer(s placedGuard) bool {
-	for other := range x.pluginsAt(s.at, guardsOn, "") {
-		if other.guard.logsIn && other != s.summary && other.position.precedes(s.position) {
-			return true
-		}
-	}
-	return false
+	isLogin := func(other *summary) bool { return other.guard != nil && other.guard.logsIn && other.name != s.name }
+	return x.loginAt(s.at, forAnyConsumer(s.config), isLogin) == earlyLogin
 }
 
 func (q *search) hiddenPlugins(s *summary) (list []finding) {
@@ -72,7 +70,7 @@ func (x *index) hides(partial *summary, other placedGuard) bool {
 	if p.owner == "" && p.config == o.config && !p.endsRequests {
 		return false // a copy with a condition can only be meant as an exception
 	}
-	if p.owner == "" && x.chosenAt(other.at, partial.position.name, "", partial) != other.summary {
+	if p.owner == "" && x.chosenAt(other.at, partial.name, "", partial) != other.summary {
 		return false
 	}
 	return x.isChosenAt(other.at, partial)
@@ -98,15 +96,16 @@ func (q *search) hiddenBy(s *summary) *summary {
 
 // coverQuery is equal for the configs of all consumers that have one scope.
 type coverQuery struct {
-	name   string
-	scope  place
-	except *summary
+	name    string
+	scope   place
+	traffic chain.Traffic
+	except  *summary
 }
 
 // coveredBy returns the guards that would run in the scope of s if s did not exist, by class. It omits the guards
 // whose tag allows hiding them.
 func (q *search) coveredBy(s *summary) [][]placedGuard {
-	key := coverQuery{name: s.position.name, scope: place{s.workspace, s.route, s.service}}
+	key := coverQuery{name: s.name, scope: place{s.workspace, s.route, s.service}, traffic: s.config.Traffic}
 	if s.guard.owner == "" {
 		key.except = s
 	}
@@ -133,7 +132,7 @@ func (q *search) coveredBy(s *summary) [][]placedGuard {
 // hiderOf returns a config that hides s, or nil.
 func (q *search) hiderOf(s *summary) *summary {
 	x := q.index
-	name := s.position.name
+	name := s.name
 	if s.guard.owner != "" || len(x.groups[groupOf(partialIn, name+s.workspace)]) == 0 {
 		return nil
 	}
@@ -168,7 +167,7 @@ func (q *search) hiderIn(g group, hidden placedGuard) *summary {
 			continue
 		}
 		for _, partial := range partials {
-			if partial.appliesAt(hidden.at) && q.index.hides(partial, hidden) {
+			if partial.config.AppliesAt(q.index.chainPlace(hidden.at)) && q.index.hides(partial, hidden) {
 				return partial
 			}
 		}

@@ -19,10 +19,9 @@ const (
 	matching        relation = iota // routes by their conditions
 	routesOf                        // routes and backends by service
 	backendsOf                      // backends by route
-	loginsOn                        // authentication plugins by scope
-	loginsIn                        // authentication plugins by workspace
-	orderedOn                       // configs without an owner that have an ordering, by name and scope
-	orderedIn                       // the same by name and workspace
+	pluginsOn                       // configs without an owner, by scope
+	loginsOn                        // those that may authenticate, or have an ordering that may move a login
+	loginsIn                        // the same by workspace
 	offersOn                        // plugins that offer names, by kind of name, name and scope
 	offersIn                        // the same by workspace
 	named                           // upstreams by workspace and name
@@ -63,7 +62,7 @@ func newIndex() *index {
 	return &index{entities: map[ref]*summary{}, groups: map[group][]*summary{}, takeovers: newTakeovers()}
 }
 
-// add adds a new entity. It omits one that no check would read, such as most services and plugins.
+// add adds a new entity. It omits one that no check would read, such as most services.
 func (x *index) add(s *summary) {
 	if s == nil {
 		return

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/takeover"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/match/condition"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/secrets/flow"
@@ -35,8 +36,13 @@ type summary struct {
 	// upstream is the group of the upstream that a service's host would name.
 	upstream group
 	// mayBeReserved is set for a plugin that a tenant without vaults could not have written.
-	mayBeReserved  bool
-	position       position
+	mayBeReserved bool
+	// name and config are set for an enabled plugin, and traffic for a route.
+	name    string
+	config  *chain.Config[*summary]
+	traffic chain.Traffic
+	// mayLogIn is set for a plugin that may identify the consumer.
+	mayLogIn       bool
 	needsConsumer  bool
 	needsPreflight bool
 	// guard is nil except for an enforced plugin that is not optional.
@@ -175,18 +181,18 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 	case kindBackends:
 		s.groups = []group{groupOf(routesOf, s.service), groupOf(backendsOf, s.route)}
 	case kindPlugins:
-		s.inspectPlugin(o, c.o.Plugins.ByName(text(o, "name")))
-		s.inspectGuard(o, body, c.o.Plugins)
-		s.inspectDenials(o, c.o.Plugins.Declared(text(o, "name")))
-		s.inspectCountries(o, c.o.Plugins.Declared(text(o, "name")))
-		s.inspectNodeFile(o, c.o.Plugins.Declared(text(o, "name")))
+		s.inspectPlugin(o, c.o.Plugins)
+		s.inspectGuard(o, c.o.Plugins)
+		s.inspectDenials(o, c.o.Plugins.Declared(s.name))
+		s.inspectCountries(o, c.o.Plugins.Declared(s.name))
+		s.inspectNodeFile(o, c.o.Plugins.Declared(s.name))
 		s.inspectTenancy(flow.Rules{Plugins: c.o.Plugins, Schema: def.Schema}, o, c.o.EnforceRBAC)
 		c.inspectLua(s, o)
 		s.inspectCondition(o)
-		s.inspectLoginLimit(o, c.o.Plugins.Declared(text(o, "name")))
-		s.inspectOffers(o, c.o.Plugins.Declared(text(o, "name")))
-		s.inspectIgnoredInput(o, c.o.Plugins.Declared(text(o, "name")))
-		s.inspectCertificateSource(c.o.Plugins.Declared(text(o, "name")), o)
+		s.inspectLoginLimit(o, c.o.Plugins.Declared(s.name))
+		s.inspectOffers(o, c.o.Plugins.Declared(s.name))
+		s.inspectIgnoredInput(o, c.o.Plugins.Declared(s.name))
+		s.inspectCertificateSource(c.o.Plugins.Declared(s.name), o)
 	case kindSNIs:
 		s.inspectSNI(o)
 	case kindCertificates, kindCACertificates:

@@ -3,6 +3,8 @@ package problems
 import (
 	"cmp"
 	"slices"
+
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 )
 
 // Several logins become alternatives when each has an anonymous consumer. Something else must then refuse that
@@ -20,6 +22,12 @@ func (q *search) openLogins(s *summary) []finding {
 	return []finding{openFinding}
 }
 
+// openQuery is equal for the places that have one chain.
+type openQuery struct {
+	at      place
+	traffic chain.Traffic
+}
+
 // openRouteOf returns the ID of an open route on which s is a login with an anonymous consumer, or "".
 func (q *search) openRouteOf(s *summary) string {
 	if s.guard == nil || s.guard.anonymous == "" {
@@ -27,7 +35,7 @@ func (q *search) openRouteOf(s *summary) string {
 	}
 
 	for _, at := range q.index.placesOf(s) {
-		key := q.index.guardedPart(at)
+		key := openQuery{q.index.guardedPart(at), q.index.chainPlace(at).Traffic}
 		open, known := q.open[key]
 		if !known {
 			open = q.isOpen(at)
@@ -47,38 +55,65 @@ func (q *search) openRouteOf(s *summary) string {
 // isOpen reports whether a request without credentials passes several logins, and no guard expects it.
 func (q *search) isOpen(at place) bool {
 	x := q.index
+	general := x.chainAt(at)
 	logins := 0
-	var last *summary // its anonymous consumer replaces those of the others
-	for s := range x.pluginsAt(at, guardsOn, "") {
-		g := s.guard
-		if !x.isChosenAt(at, s) {
-			continue
-		}
-
-		requiresLogin := g.logsIn && !g.yields
-		endsAllRequests := g.endsRequests && g.filter == 0
-		if requiresLogin || g.checksCaller || endsAllRequests || s.public {
+	anonymous := "" // that of the last login replaces those of the others
+	for _, step := range general.Listed() {
+		s := step.Base.Value
+		if s.public {
 			return false
 		}
-		if g.logsIn {
+		if s.guard != nil && s.guard.logsIn {
 			logins++
-			if g.anonymous != "" && (last == nil || last.position.precedes(s.position)) {
-				last = s
-			}
+			anonymous = cmp.Or(s.guard.anonymous, anonymous)
 		}
 	}
-
-	if logins < 2 || last == nil {
+	if logins < 2 || anonymous == "" {
 		return false
 	}
 
-	name := last.guard.anonymous
-	consumer := cmp.Or(q.column("consumers.id").find(at.workspace, name), q.column("consumers.username").find(at.workspace, name))
+	consumer := cmp.Or(q.column("consumers.id").find(at.workspace, anonymous), q.column("consumers.username").find(at.workspace, anonymous))
 	if consumer == "" {
 		return false // such requests fail
 	}
 
-	expecting := slices.Collect(x.pluginsAt(at, guardsOn, consumer))
-	expecting = slices.AppendSeq(expecting, x.pluginsAt(at, groupEndsOn, ""))
-	return len(expecting) == 0
+	var expecting []*chain.Config[*summary]
+	for _, s := range slices.AppendSeq(slices.Collect(x.pluginsAt(at, guardsOn, consumer)), x.pluginsAt(at, groupEndsOn, "")) {
+		expecting = append(expecting, s.config)
+	}
+	return servesAnonymous(x.chainAt(at, expecting...).Steps)
+}
+
+// servesAnonymous reports whether a request without credentials gets to a responder or the upstream before any step may refuse it.
+func servesAnonymous(steps []chain.Step[*summary]) bool {
+	var hasResponder, hasPlaceholder bool
+	for _, step := range steps {
+		if len(step.Overrides) > 0 {
+			return false
+		}
+		g := step.Base.Value.guard
+		if g == nil {
+			continue
+		}
+
+		requiresLogin := g.logsIn && !g.yields
+		refusesAll := g.endsRequests && g.refuses && g.filter == 0
+		if requiresLogin || g.checksCaller || refusesAll {
+			return false
+		}
+
+		switch step.Base.Stage {
+		case chain.Serve:
+			if !step.RespondsLast() {
+				return true
+			}
+			hasResponder = true
+		case chain.Placeholder:
+			if !step.RespondsLast() {
+				return false
+			}
+			hasPlaceholder = true
+		}
+	}
+	return hasResponder || !hasPlaceholder
 }

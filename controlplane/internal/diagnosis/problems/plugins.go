@@ -6,98 +6,124 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// position is the place of a plugin in the access phase.
-type position struct {
-	name string
-	// priority is the plugin's priority. If its order is unknown, it is the extreme value that raises no problem.
-	priority int
-	ordering *entity.Ordering
-	// builtIn is the plugin's own priority, if it is known.
-	builtIn int
-	// perConsumer is set for a consumer's or group's config, which also follows each plugin of a higher priority.
-	perConsumer bool
-	// excludesOwn means that the configs of the same plugin do not count as running before it.
-	excludesOwn bool
-}
+// inspectPlugin runs after applyRules.
+func (s *summary) inspectPlugin(o schema.Object, plugins *pluginset.Set) {
+	s.name = text(o, "name")
+	scope := entity.PluginScope{Service: s.service, Route: s.route, ConsumerGroup: text(o, "consumer_group.id"), Consumer: text(o, "consumer.id")}
+	s.needsConsumer = s.needsConsumer || scope.IsPerConsumer()
+	s.mayLogIn = !s.needsConsumer && pluginset.MayAuthenticate(plugins.ByName(s.name))
 
-// inspectPlugin runs after applyRules. It takes a nil p for a plugin that is no longer enabled.
-func (s *summary) inspectPlugin(o schema.Object, p *pdk.Plugin) {
-	perConsumer := o["consumer"] != nil || o["consumer_group"] != nil
-	s.needsConsumer = s.needsConsumer || perConsumer
-
-	s.position.name = text(o, "name")
-	switch {
-	case p != nil && (o["ordering"] == nil || perConsumer): // a consumer's own ordering has no effect
-		s.position.priority = p.Priority
-	case s.needsConsumer:
-		s.position.priority = math.MinInt
-	default:
-		s.position.priority = math.MaxInt
-	}
-
-	s.position.perConsumer = perConsumer
-	s.position.builtIn = s.position.priority
-	if p != nil {
-		s.position.builtIn = p.Priority
-	}
-	if o["ordering"] != nil && !perConsumer {
-		s.position.ordering = &entity.Ordering{
-			Before: map[string][]string{entity.OrderedPhase: texts(schema.Get(o, "ordering.before.access"))},
-			After:  map[string][]string{entity.OrderedPhase: texts(schema.Get(o, "ordering.after.access"))},
+	p := cmp.Or(plugins.ByName(s.name), plugins.Bundled().ByName(s.name))
+	if p == nil { // its order is unknown, so it gets the priority that raises no problem
+		p = &pdk.Plugin{Name: s.name, Priority: math.MaxInt}
+		if s.needsConsumer {
+			p.Priority = math.MinInt
 		}
 	}
+	s.config = chain.DescribeStored(s, p, o)
+	s.config.Scope = scope // its IDs do not keep the entity in memory
 
-	if !s.needsConsumer && pluginset.MayAuthenticate(p) {
-		s.groups = []group{groupOf(loginsOn, s.scope()), groupOf(loginsIn, s.workspace)}
+	if !scope.IsPerConsumer() {
+		s.groups = append(s.groups, groupOf(pluginsOn, s.scope()))
 	}
-	if s.position.ordering != nil {
-		s.groups = append(s.groups, groupOf(orderedOn, s.position.name+s.scope()), groupOf(orderedIn, s.position.name+s.workspace))
+	if s.mayLogIn || s.config.Ordering != nil {
+		s.groups = append(s.groups, groupOf(loginsOn, s.scope()), groupOf(loginsIn, s.workspace))
 	}
 	if s.needsPreflight {
 		s.groups = append(s.groups, groupOf(preflightOn, s.scope()))
 	}
 }
 
-// precedes reports whether p runs before other, if no third plugin moves them.
-func (p position) precedes(other position) bool {
-	if other.excludesOwn && p.name == other.name {
-		return false
-	}
-	if other.perConsumer && p.builtIn > other.builtIn {
-		return true
-	}
-	pair := []position{p, other}
-	slices.SortStableFunc(pair, func(a, b position) int { return cmp.Compare(b.priority, a.priority) })
-	order, cycle := entity.Order([]string{pair[0].name, pair[1].name}, func(i int) *entity.Ordering { return pair[i].ordering })
-	return cycle != nil || pair[order[0]] == p
-}
-
 // scope returns the ID of the route, service or workspace that a plugin applies to.
 func (s *summary) scope() string { return cmp.Or(s.route, s.service, s.workspace) }
 
-// hasLogin reports whether an authentication plugin runs before a position for any request in a plugin's scope.
-func (x *index) hasLogin(plugin *summary, before position) bool {
-	return x.anyInScope(plugin, loginsOn, loginsIn, "", func(login *summary) bool { return login.position.precedes(before) })
+// chainAt returns the chain of the configs without an owner at a place, and of some more. Those win where precedences are equal.
+func (x *index) chainAt(at place, configs ...*chain.Config[*summary]) chain.Chain[*summary] {
+	for s := range x.pluginsAt(at, pluginsOn, "") {
+		configs = append(configs, s.config)
+	}
+	return chain.Resolve(x.chainPlace(at), configs)
 }
 
-// isOrderedAfterLogin reports whether a consumer's or group's config runs after an authentication plugin thanks to the ordering of
-// a general config. For example, a route's zipkin that is ordered after key-auth also moves a consumer's zipkin there.
-// It does not notice when a more specific config without an ordering replaces the general one.
-func (x *index) isOrderedAfterLogin(s *summary) bool {
-	if !s.position.perConsumer {
-		return false
+// loginOrder says when a login runs, relative to a config.
+type loginOrder uint8
+
+const (
+	noLogin loginOrder = iota
+	lateLogin
+	// loginBetweenVisits is before a consumer's config, but after the general one, which an ordering has moved up.
+	loginBetweenVisits
+	earlyLogin
+)
+
+// loginAt returns the order of the first login at a place, if own ran there. isLogin selects the configs that count.
+func (x *index) loginAt(at place, own chain.Config[*summary], isLogin func(*summary) bool) loginOrder {
+	own.Scope.Route = at.route
+	own.Scope.Service = at.service
+	own.Traffic = anyTraffic
+	steps := x.chainAt(at, &own).Steps
+
+	first := slices.IndexFunc(steps, func(s chain.Step[*summary]) bool { return s.Base != nil && s.Base != &own && isLogin(s.Base.Value) })
+	if first < 0 {
+		return noLogin
 	}
 
-	return x.anyInScope(s, orderedOn, orderedIn, s.position.name, func(general *summary) bool {
-		moved := s.position
-		moved.ordering = general.position.ordering
-		return x.hasLogin(general, moved)
+	next := slices.IndexFunc(steps[first:], func(s chain.Step[*summary]) bool { return s.Base == &own || slices.Contains(s.Overrides, &own) })
+	isEarlyVisit := func(s chain.Step[*summary]) bool { return s.Visit == chain.EarlyVisit && slices.Contains(s.Overrides, &own) }
+	switch {
+	case next < 0:
+		return lateLogin
+	case slices.ContainsFunc(steps[:first], isEarlyVisit):
+		return loginBetweenVisits
+	}
+	return earlyLogin
+}
+
+// forAnyConsumer returns the config that a consumer would have in the same scope.
+func forAnyConsumer(c *chain.Config[*summary]) chain.Config[*summary] {
+	scope := entity.PluginScope{Route: c.Scope.Route, Service: c.Scope.Service, Consumer: "any"}
+	return chain.Config[*summary]{Plugin: c.Plugin, Scope: scope, LogOnly: c.LogOnly}
+}
+
+// loginInScope returns the result of loginAt where a login precedes a plugin in its scope, if there is such a place.
+// It tries those that have a login or an ordering. For example, a route's zipkin that is ordered after key-auth also moves a consumer's.
+func (x *index) loginInScope(s *summary, own chain.Config[*summary], isLogin func(*summary) bool) (best loginOrder) {
+	x.anyInScope(s, loginsOn, loginsIn, "", func(other *summary) bool {
+		at := place{s.workspace, cmp.Or(s.route, other.route), cmp.Or(s.service, other.service)}
+		if route := x.entities[ref{kindRoutes, at.route}]; route != nil {
+			at.service = cmp.Or(at.service, route.service)
+		}
+		best = max(best, x.loginAt(at, own, isLogin))
+		return best > lateLogin
 	})
+	return best
+}
+
+// loginQuery is equal for the configs of all consumers that have one scope.
+type loginQuery struct {
+	workspace string
+	config    chain.Config[*summary]
+}
+
+// loginOf is loginInScope for any plugin that may authenticate.
+func (q *search) loginOf(s *summary) loginOrder {
+	key := loginQuery{s.workspace, *s.config}
+	if s.config.Scope.IsPerConsumer() {
+		key.config = forAnyConsumer(s.config)
+	}
+
+	order, known := q.logins[key]
+	if !known {
+		order = q.index.loginInScope(s, key.config, func(other *summary) bool { return other.mayLogIn })
+		q.logins[key] = order
+	}
+	return order
 }
 
 // anyInScope reports whether a plugin that passes a test applies to any request in another's scope. The keys of the
@@ -127,10 +153,10 @@ func (s *summary) inspectLoginLimit(o schema.Object, p *pdk.Plugin) {
 }
 
 func (x *index) uncountedLogins(s *summary) []finding {
-	refusesFirst := func(login *summary) bool {
-		return login.guard != nil && login.guard.refuses && !login.guard.yields && login.position.precedes(s.position)
+	refuses := func(login *summary) bool {
+		return login.mayLogIn && login.guard != nil && login.guard.refuses && !login.guard.yields
 	}
-	if s.countsFailedLogins && x.anyInScope(s, loginsOn, loginsIn, "", refusesFirst) {
+	if s.countsFailedLogins && x.loginInScope(s, *s.config, refuses) == earlyLogin {
 		return []finding{uncountedFinding}
 	}
 	return nil

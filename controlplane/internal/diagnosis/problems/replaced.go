@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -22,13 +22,12 @@ const maxCompared = 4
 // denials describes an enforced config of a plugin that declares Traits.Denials.
 type denials struct {
 	plugin *pdk.Plugin
+	config *chain.Config[*summary]
 	// lists has an element for each of the plugin's declarations.
 	lists      []denialList
 	hasEntries bool
 	// allowsAddresses means that only the clients at listed addresses pass.
 	allowsAddresses bool
-	scope           entity.PluginScope
-	precedence      int
 	// shared is the group of the plugin's configs that have entries, and neither a route nor an owner.
 	shared group
 	// version identifies these lists. keepsGlobal and keepsScoped are the versions of broader configs whose entries
@@ -43,17 +42,18 @@ type denialList interface {
 	Admits(other any) bool
 }
 
-func (d *denials) hasOwner() bool { return d.scope.Consumer != "" || d.scope.ConsumerGroup != "" }
+func (d *denials) hasOwner() bool { return d.config.Scope.IsPerConsumer() }
+
+func (d *denials) isGlobal() bool { return d.config.Scope.Precedence() == 0 }
 
 // inspectDenials runs after inspectPlugin.
 func (s *summary) inspectDenials(o schema.Object, p *pdk.Plugin) {
-	if len(p.Traits.Denials) == 0 || o["log_only"] == true { // such a config replaces none that enforces
+	if len(p.Traits.Denials) == 0 || s.config.LogOnly { // such a config replaces none that enforces
 		return
 	}
 
-	name := s.position.name
-	d := &denials{plugin: p, scope: s.pluginScope(o), shared: groupOf(sharedDenialsIn, name+s.workspace), version: rand.Uint64()}
-	d.precedence = d.scope.Precedence()
+	name := s.name
+	d := &denials{plugin: p, config: s.config, shared: groupOf(sharedDenialsIn, name+s.workspace), version: rand.Uint64()}
 	for _, declared := range p.Traits.Denials {
 		list := declared.Read(o)
 		d.lists = append(d.lists, list)
@@ -70,7 +70,7 @@ func (s *summary) inspectDenials(o schema.Object, p *pdk.Plugin) {
 			s.groups = append(s.groups, d.shared)
 		}
 	}
-	if d.precedence > 0 && !allows(o, replacedDenial) {
+	if !d.isGlobal() && !allows(o, replacedDenial) {
 		s.groups = append(s.groups, groupOf(replacingIn, name+s.workspace))
 	}
 }
@@ -78,10 +78,10 @@ func (s *summary) inspectDenials(o schema.Object, p *pdk.Plugin) {
 // drops reports whether d outranks another config, and lets one of its entries pass.
 func (d *denials) drops(broader *denials) bool {
 	keeps := &d.keepsScoped
-	if broader.precedence == 0 {
+	if broader.isGlobal() {
 		keeps = &d.keepsGlobal
 	}
-	if d.precedence <= broader.precedence || keeps.Load() == broader.version {
+	if !d.config.Replaces(broader.config) || keeps.Load() == broader.version {
 		return false
 	}
 
@@ -133,7 +133,7 @@ func (q *search) explainReplacement(p *Problem, s *summary) {
 // replacedBy returns a broader config whose entries s drops, or nil.
 func (q *search) replacedBy(s *summary) *summary {
 	d := s.denials
-	if d == nil || d.precedence == 0 {
+	if d == nil || d.isGlobal() {
 		return nil
 	}
 
@@ -154,7 +154,7 @@ func (q *search) replacedBy(s *summary) *summary {
 // denialsAround returns the configs with entries and without an owner that apply somewhere in the scope of s.
 func (q *search) denialsAround(s *summary) (list []*summary) {
 	x := q.index
-	name := s.position.name
+	name := s.name
 	scope := place{s.workspace, s.route, s.service}
 	if !s.denials.hasOwner() {
 		places := []place{scope} // a service's config replaces the global one even before the service has routes
@@ -167,7 +167,7 @@ func (q *search) denialsAround(s *summary) (list []*summary) {
 		return list
 	}
 
-	key := coverQuery{name: name, scope: scope}
+	key := coverQuery{name: name, scope: scope, traffic: s.config.Traffic}
 	if list, known := q.denials[key]; known {
 		return list
 	}
@@ -215,7 +215,7 @@ func (q *search) replacersOf(s *summary) (list []*summary) {
 
 	// Many routes have equal configs, which need one comparison.
 	keeping := map[[2]uint64]bool{}
-	for _, other := range q.index.groups[groupOf(replacingIn, s.position.name+s.workspace)] {
+	for _, other := range q.index.groups[groupOf(replacingIn, s.name+s.workspace)] {
 		isElsewhere := s.route != "" && other.route != "" && s.route != other.route
 		switch {
 		case isElsewhere, keeping[other.configKey()]:

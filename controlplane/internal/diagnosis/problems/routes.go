@@ -7,11 +7,13 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 func (s *summary) inspectRoute(o schema.Object) {
 	s.route = s.id
+	s.traffic = chain.TrafficOfStoredRoute(o)
 	s.public = allows(o, openAuthentication)
 	s.mayBypass = allows(o, bypassedGuard)
 	s.groups = append(s.groups, groupOf(routesIn, s.workspace))

@@ -2,7 +2,6 @@ package problems
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/access/isolation"
@@ -30,8 +29,8 @@ type search struct {
 	overlay []store.Change
 	// threats caches isolation.Workspace.Threats by workspace ID.
 	threats map[string]map[string]isolation.Threats
-	// logins caches index.hasLogin.
-	logins map[loginQuery]bool
+	// logins caches loginOf.
+	logins map[loginQuery]loginOrder
 	// offers caches isOffered.
 	offers map[group]bool
 	// columns and options cache column and answersOptions.
@@ -40,7 +39,7 @@ type search struct {
 	// covered caches coveredBy, partials the classes of hiderIn, and open caches isOpen.
 	covered  map[coverQuery][][]placedGuard
 	partials map[group][][]*summary
-	open     map[place]bool
+	open     map[openQuery]bool
 	// denials caches denialsAround.
 	denials map[coverQuery][]*summary
 	// lackCountries returns the number of data planes without country data. It is nil except for a change.
@@ -57,14 +56,14 @@ func (c *Checker) newSearch(tx store.Tx, x *index) *search {
 		kinds:    c.o.Kinds,
 		plugins:  c.o.Plugins,
 		index:    x,
-		logins:   map[loginQuery]bool{},
+		logins:   map[loginQuery]loginOrder{},
 		counts:   map[[2]string]int{},
 		threats:  map[string]map[string]isolation.Threats{},
 		columns:  columns{},
 		offers:   map[group]bool{},
 		options:  map[group]bool{},
 		covered:  map[coverQuery][][]placedGuard{},
-		open:     map[place]bool{},
+		open:     map[openQuery]bool{},
 		partials: map[group][][]*summary{},
 		denials:  map[coverQuery][]*summary{},
 	}
@@ -110,10 +109,12 @@ func (q *search) findingsOf(s *summary) []finding {
 		return list
 	}
 
-	if s.needsConsumer && !q.hasLogin(s, s.position) && !q.index.isOrderedAfterLogin(s) {
-		if q.hasLogin(s, position{priority: math.MinInt}) {
+	if s.needsConsumer && s.config != nil {
+		switch q.loginOf(s) {
+		case earlyLogin, loginBetweenVisits:
+		case lateLogin:
 			list = append(list, finding{lateAuthentication, "it needs a consumer, but runs before every authentication plugin"})
-		} else {
+		case noLogin:
 			list = append(list, finding{noAuthentication, "it needs a consumer, but no authentication plugin runs where it applies"})
 		}
 	}
@@ -130,21 +131,6 @@ func (q *search) findingsOf(s *summary) []finding {
 	list = append(list, q.bypassedGuards(s)...)
 	list = append(list, q.replacedDenials(s)...)
 	return slices.Concat(list, q.missedPreflights(s), q.index.uncoveredSNI(s), q.hiddenPlugins(s), q.openLogins(s))
-}
-
-type loginQuery struct {
-	scope  string
-	before position
-}
-
-func (q *search) hasLogin(s *summary, before position) bool {
-	key := loginQuery{s.scope(), before}
-	has, known := q.logins[key]
-	if !known {
-		has = q.index.hasLogin(s, before)
-		q.logins[key] = has
-	}
-	return has
 }
 
 func (q *search) addFinding(s *summary, f finding) {
