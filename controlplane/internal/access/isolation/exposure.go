@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/secrets/flow"
 )
@@ -68,6 +70,14 @@ func (m *member) mayRunFirst(others []*member) bool {
 	return reordered || m.bundled == nil || len(stringsAt(m.fields, "config.rewrite")) > 0
 }
 
+// mayFollow reports whether a bundled plugin may see the request after another one has run, if no ordering moves that one.
+// It must hold in every chain, so it ignores that a stage can move a guard up: any ordering that names the guard undoes that.
+func (m *member) mayFollow(other *member) bool {
+	takesRequest := m.bundled.Traits.RedirectsClient || m.bundled.CallsRoutes
+	waitsForOther := m.config.Stage.Responds() && (!takesRequest || chain.RunsBeforeResponse(other.bundled, m.bundled))
+	return waitsForOther || pluginset.ByPriority(m.bundled, other.bundled) >= 0
+}
+
 func (s *exposureSearch) followPlugins(others []*member, inSubrequest bool) {
 	p := s.plugin
 	mayRunFirst := inSubrequest || p.mayRunFirst(others)
@@ -84,7 +94,7 @@ func (s *exposureSearch) followPlugins(others []*member, inSubrequest bool) {
 		case flow.Redirects:
 			exposes = true
 		case flow.Reads:
-			exposes = mayRunFirst || q.bundled.Priority <= p.bundled.Priority
+			exposes = mayRunFirst || q.mayFollow(p)
 		case flow.Logs, flow.Blind: // log entries are redacted
 		}
 
@@ -94,9 +104,9 @@ func (s *exposureSearch) followPlugins(others []*member, inSubrequest bool) {
 	}
 }
 
-// behavior returns what a plugin does, and where.
+// behavior returns what a plugin does, and where. A tag can change its stage.
 func (m *member) behavior() string {
-	return m.values("name", "config", "condition", "protocols", "ordering", "route", "service", "consumer", "consumer_group")
+	return fmt.Sprint(m.config.Stage) + m.values("name", "config", "condition", "protocols", "ordering", "route", "service", "consumer", "consumer_group")
 }
 
 var hostName = regexp.MustCompile(`[\w.-]+`)

@@ -3,7 +3,6 @@ package isolation
 import (
 	"slices"
 
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 )
@@ -15,15 +14,15 @@ func (t *topology) findOverrides(p *member, found risks) {
 	}
 
 	var ordered []*member
+	responders := map[string]bool{}
 	for _, q := range t.beside(p, kindPlugins) {
 		if len(q.before)+len(q.after) > 0 {
 			ordered = append(ordered, q)
 		}
-		if q.name != p.name || q.reserved {
-			continue
+		if q.config.Stage.Responds() {
+			responders[q.name] = true
 		}
-		bothRun := q.fields["log_only"] == true && p.fields["log_only"] != true
-		if !bothRun && q.precedence() >= p.precedence() {
+		if q.name == p.name && !q.reserved && q.mayReplace(p) {
 			found[risk{p, overrides, q.behavior()}] = q
 		}
 	}
@@ -32,14 +31,18 @@ func (t *topology) findOverrides(p *member, found risks) {
 		return
 	}
 
-	for m := range t.movesAhead(p, ordered) {
+	for m := range t.movesAhead(p, ordered, responders) {
 		if !m.by.reserved && t.mayServe(m.name) {
 			found[risk{p, precedes, m.name + m.by.values("route", "service")}] = m.by
 		}
 	}
 }
 
-func (m *member) precedence() int { return entity.PluginScopeOf(m.fields).Precedence() }
+// mayReplace reports whether a config may run in place of another one of its plugin. Those of two groups can tie.
+func (m *member) mayReplace(other *member) bool {
+	isTie := m.config.Scope.Precedence() == other.config.Scope.Precedence()
+	return m.config.Replaces(other.config) || (isTie && (!m.config.LogOnly || other.config.LogOnly))
+}
 
 // mayServe reports whether a plugin may do more with a request than admit or refuse it.
 func (w *Workspace) mayServe(name string) bool {
@@ -53,8 +56,9 @@ type reordering struct {
 	by   *member
 }
 
-// movesAhead returns the reorderings that may put a plugin ahead of p, directly or through others.
-func (w *Workspace) movesAhead(p *member, ordered []*member) map[reordering]bool {
+// movesAhead returns the reorderings that may put a plugin ahead of p, directly or through others. responders has the names
+// of the plugins that wait for the phase Serve, unless an ordering puts them before any other; see chain.Position.ServesAtOnce.
+func (w *Workspace) movesAhead(p *member, ordered []*member, responders map[string]bool) map[reordering]bool {
 	moves := map[reordering]bool{}
 	moved := map[string]bool{}
 	outranks := func(name string) bool {
@@ -69,6 +73,20 @@ func (w *Workspace) movesAhead(p *member, ordered []*member) map[reordering]bool
 		if name != p.name && !outranks(name) {
 			moved[name] = true
 			moves[reordering{name, by}] = true
+		}
+	}
+	hasten := func(name string, by *member) {
+		if name != p.name && responders[name] && (outranks(name) || p.config.Stage.Responds()) {
+			moves[reordering{name, by}] = true
+		}
+	}
+
+	for _, q := range ordered {
+		if len(q.before) > 0 {
+			hasten(q.name, q)
+		}
+		for _, name := range q.after {
+			hasten(name, q)
 		}
 	}
 

@@ -21,10 +21,7 @@ func (t *topology) callersWithSecretOf(p *member) []*member {
 	others := t.beside(p, kindPlugins)
 	first := p.mayRunFirst(others)
 	return slices.DeleteFunc(others, func(q *member) bool {
-		if !q.forwardsToRoutes() {
-			return true
-		}
-		return !first && q.bundled.Priority > p.bundled.Priority
+		return !q.forwardsToRoutes() || (!first && !q.mayFollow(p))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -46,6 +47,7 @@ type member struct {
 	reserved bool
 	// bundled is nil for a custom plugin.
 	bundled *pdk.Plugin
+	config  *chain.Config[*member]
 	sends   flow.Destination
 	access  flow.Access
 	// before and after are the names in the plugin's ordering.
@@ -193,6 +195,7 @@ func (w *Workspace) classifyPlugin(s *schema.Schema, p *member) {
 	p.reserved = w.checkFields(s, p.fields) != nil
 	rules := flow.Rules{Plugins: w.bundled, Schema: s}
 	p.bundled = rules.Bundled(p.name)
+	p.config = chain.DescribeStored(p, p.bundled, p.fields)
 	p.access = rules.AccessOf(p.fields)
 	p.before = stringsAt(p.fields, "ordering.before."+entity.OrderedPhase)
 	p.after = stringsAt(p.fields, "ordering.after."+entity.OrderedPhase)

@@ -1,0 +1,87 @@
+package isolation
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins"
+)
+
+// risksOf returns the risks in a workspace with one route, r, and plugins with the given members.
+func risksOf(t *testing.T, configs ...string) []risk {
+	t.Helper()
+	w := &Workspace{
+		kinds:   entity.NewKinds(entity.Options{Plugins: plugins.Bundled().Schema, PartialSlots: plugins.Bundled().PartialSlots()}),
+		bundled: plugins.Bundled().Set,
+		members: map[string]map[string]*member{kindPlugins: {}, kindRoutes: {"r": {entityKey: entityKey{kindRoutes, "r"}}}},
+	}
+	for i, config := range configs {
+		if err := w.put(entityKey{kindPlugins, strconv.Itoa(i)}, []byte("{"+config+"}")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return slices.Collect(maps.Keys(w.risks()))
+}
+
+const (
+	operatorDenial = `"name":"request-termination","config":{"status_code":403,"message":"{vault://env/why}"}`
+	operatorCheck  = `"name":"post-function","config":{"access":["kong.response.exit(403)"]}`
+	operatorSecret = `"name":"post-function","config":{"access":["kong.service.request.set_header('K', os.getenv('K'))"]}`
+	operatorToken  = `"name":"upstream-oauth","config":{"oauth":{"client_secret":"{vault://env/k}"}}`
+	operatorLambda = `"name":"aws-lambda","config":{"aws_key":"k","aws_secret":"{vault://env/k}"}`
+	tenantLambda   = `"name":"aws-lambda","config":{"aws_key":"k","aws_secret":"s","aws_region":"eu-west-1","function_name":"f"}`
+)
+
+func TestRisksFollowTheOrderOfTheChain(t *testing.T) {
+	t.Parallel()
+	const beforeLog = `,"ordering":{"before":{"access":["file-log"]}}`
+	const afterLambda = `"name":"prometheus","ordering":{"after":{"access":["aws-lambda"]}}`
+
+	for _, c := range []struct {
+		name    string
+		configs []string
+		want    string
+	}{
+		{"a function reads what post-function adds", []string{operatorSecret, tenantLambda}, reveals},
+		{"so does a mock", []string{operatorSecret, `"name":"mocking"`}, reveals},
+		{"so does a page", []string{operatorSecret, `"name":"request-termination","config":{"status_code":200,"echo":true}`}, reveals},
+		{"so does a redirect", []string{operatorSecret, `"name":"redirect"`}, reveals},
+		{"a refusal responds before post-function", []string{operatorSecret, `"name":"request-termination","config":{"status_code":403,"echo":true}`}, ""},
+		{"a transformer runs before post-function", []string{operatorSecret, `"name":"request-transformer"`}, ""},
+		{"a redirect skips what prepares the upstream call", []string{operatorToken, `"name":"redirect"`}, ""},
+
+		{"a function waits for a check", []string{operatorCheck, tenantLambda}, ""},
+		{"unless it has an ordering", []string{operatorCheck, tenantLambda + beforeLog}, precedes},
+		{"or another ordering names it", []string{operatorDenial, tenantLambda, afterLambda}, precedes},
+		{"a redirect with an ordering", []string{operatorDenial, `"name":"redirect"` + beforeLog}, precedes},
+		{"a mock before a function", []string{operatorLambda, `"name":"mocking","ordering":{"before":{"access":["post-function"]}}`}, precedes},
+		{"a transformer with an ordering responds to nothing", []string{operatorCheck, `"name":"request-transformer"` + beforeLog}, ""},
+		{"an ordering that only delays a function", []string{operatorCheck, tenantLambda + `,"ordering":{"after":{"access":["key-auth"]}}`}, ""},
+	} {
+		var effects []string
+		for _, r := range risksOf(t, c.configs...) {
+			effects = append(effects, r.effect)
+		}
+		if got := strings.Join(effects, ", "); got != c.want {
+			t.Errorf("%s: got the risks %q, want %q", c.name, got, c.want)
+		}
+	}
+}
+
+// An override that was stored before the operator's plugin may stay, but must keep refusing.
+func TestTurningAnOverrideIntoAPlaceholderIsANewRisk(t *testing.T) {
+	t.Parallel()
+	const override = `"name":"request-termination","route":{"id":"r"}`
+	accepted := risksOf(t, operatorDenial, override)
+
+	for _, edit := range []string{`,"tags":["` + entity.PlaceholderTag + `"]`, `,"config":{"message":"no existing backendRef provided"}`} {
+		got := risksOf(t, operatorDenial, override+edit)
+		if len(got) != 1 || len(accepted) != 1 || got[0].state == accepted[0].state {
+			t.Errorf("%s: got the risks %v, want one that differs from %v", edit, got, accepted)
+		}
+	}
+}
