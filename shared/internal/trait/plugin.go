@@ -81,8 +81,6 @@ type Plugin struct {
 	ChecksCaller bool
 	// NoGuard means that the plugin's job is not to refuse requests, although its role is authorization.
 	NoGuard bool
-	// NoGuardIf, if not nil, selects the configs of a guard whose job is not to refuse requests.
-	NoGuardIf func(config json.RawMessage) bool
 	// ChecksSignature means that the plugin refuses unsigned requests, although its role is not authentication.
 	ChecksSignature bool
 	// EndsRequests means that the plugin responds to every request that it runs on.

@@ -17,7 +17,7 @@ func (c *Chain[T]) applyOrdering() {
 	for i := range steps {
 		names[i] = steps[i].Name
 	}
-	order, cycle := entity.Order(names, func(i int) *entity.Ordering { return steps[i].ordering() })
+	order, cycle := sortByOrdering(names, func(i int) *entity.Ordering { return steps[i].ordering() })
 	c.Cycle = cycle
 	if cycle != nil {
 		return

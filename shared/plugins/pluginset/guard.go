@@ -1,7 +1,6 @@
 package pluginset
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -11,12 +10,6 @@ import (
 // IsGuard reports whether a plugin's job is to refuse some requests, as that of a login, an access list, a limit or a validator is.
 func IsGuard(p *pdk.Plugin) bool {
 	return p.OnlyRefuses || p.Traits.EndsRequests || p.Traits.ChecksSignature || ControlsAccess(p)
-}
-
-// IsGuardWith is IsGuard for one config. For example, a request-termination with the status 200 serves a page, and refuses nobody.
-func IsGuardWith(p *pdk.Plugin, config json.RawMessage) bool {
-	isExempt := p.Traits.NoGuardIf != nil && p.Traits.NoGuardIf(config)
-	return IsGuard(p) && !isExempt
 }
 
 // ControlsAccess reports whether a plugin is a guard that decides by who the caller is: a login or an access list.

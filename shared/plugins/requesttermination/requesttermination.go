@@ -25,7 +25,6 @@ var Plugin = &pdk.Plugin{
 		SecretAccess:    trait.Blind,
 		ReadsIf:         trait.ConfigSets("echo"),
 		EndsRequests:    true,
-		NoGuardIf:       servesPage,
 		Stage:           stageOf,
 		GuardsEndpoints: true,
 		Trigger:         "config.trigger",
@@ -75,9 +74,6 @@ type config struct {
 	Echo        bool   `json:"echo"`
 	Trigger     string `json:"trigger"`
 }
-
-// servesPage reports whether a config's status is no error.
-func servesPage(raw json.RawMessage) bool { return stageOf(raw).Responds() }
 
 // kongPlaceholder is the message of the config that Kong's ingress controller gives to a route without a backend.
 const kongPlaceholder = "no existing backendRef provided"
