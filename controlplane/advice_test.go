@@ -94,10 +94,14 @@ func TestOrdinaryMistakes(t *testing.T) {
 			`"plugins":[{"name":"key-auth","ordering":{"after":{"access":["acl"]}}},{"name":"acl","config":{"deny":["g"]}}]`,
 			"runs before every", "after", "before",
 		},
-		{cors + `]`, "its route does not match OPTIONS", `"PUT"`, `"PUT","OPTIONS"`},
-		{cors + `,{"paths":["/b"],"methods":["OPTIONS"]}]`, "does not match OPTIONS", `"/b"`, `"~/a/.*"`},
+		{cors + `,{"paths":["/"]}]`, "its route does not match OPTIONS", `"PUT"`, `"PUT","OPTIONS"`},
+		{cors + `,{"paths":["/"]}]`, "does not match OPTIONS", `["/"]`, `["/b"]`},
+		{cors + `,{"paths":["/"]},{"paths":["/b"],"methods":["OPTIONS"]}]`, "does not match OPTIONS", `"/b"`, `"~/a.*"`},
 		{cors + `,{"paths":["/"]}]`, "does not match OPTIONS", "", "," + plugin("cors", "")},
-		{plugin("cors", "") + `,"routes":[{"hosts":["x"],"methods":["PUT"]},{"hosts":["y"]}]`, "a CORS plugin applies to it", `"y"`, `"x"`},
+		{
+			`"services":[{"url":"http://a.test","routes":[{"hosts":["x"],"methods":["PUT"]}],"plugins":[{"name":"cors"}]}],"routes":[{"hosts":["x"],"tags":["a"]}]`,
+			"a CORS plugin applies to it", `["x"],"tags"`, `["y"],"tags"`,
+		},
 		{
 			active(`"http_path":"/up"`), "it ignores healthchecks.active.http_path, because healthchecks.active.healthy.interval is 0",
 			`"/up"`, `"/up",` + healthy + `,"unhealthy":{"interval":1,"timeouts":1}`,

@@ -230,7 +230,7 @@ var checks = map[check]struct {
 	},
 	noPreflight: {
 		advice, Warning, "Preflight requests fail",
-		"`cors` on a route whose `methods` lack `OPTIONS`, unless another route for that path lists `OPTIONS` or has `cors` and no `methods`.",
+		"`cors` on a route whose `methods` lack `OPTIONS`, if a route without `methods` or `cors` takes its preflights, such as `/`.",
 		"Add OPTIONS to the route's methods.",
 	},
 	exposedSecret: {

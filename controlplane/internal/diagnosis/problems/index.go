@@ -25,7 +25,6 @@ const (
 	offersOn                        // plugins that offer names, by kind of name, name and scope
 	offersIn                        // the same by workspace
 	named                           // upstreams by workspace and name
-	optionsAt                       // routes that match OPTIONS, by workspace, host and path prefix
 	preflightOn                     // plugins that answer preflight requests, by scope
 	snisOf                          // SNIs by certificate
 	obtainedIn                      // the certificates that plugins obtain, by kind
@@ -68,7 +67,7 @@ func (x *index) add(s *summary) {
 		return
 	}
 	mayBeFaulty := len(s.findings) > 0 || len(s.references) > 0 || s.mayBeReserved ||
-		s.validity != nil || s.needsConsumer || s.withoutOptions != nil
+		s.validity != nil || s.needsConsumer || s.lacksOptions
 	dependsOnOthers := s.readsConsumer || s.namesRouteAndService() || len(s.requestLiterals) > 0 || len(s.selections) > 0 || s.countsFailedLogins
 	affectsOthers := len(s.groups) > 0 || s.disabled
 	if !mayBeFaulty && !dependsOnOthers && !affectsOthers {

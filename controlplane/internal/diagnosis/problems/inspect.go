@@ -59,10 +59,9 @@ type summary struct {
 	denials *denials
 	// storedState names what the entity keeps in the control plane's store.
 	storedState []string
-	// withoutOptions is set for a route whose methods exclude OPTIONS, and listsOptions if they name it.
-	withoutOptions *addresses
-	listsOptions   bool
-	disabled       bool
+	// lacksOptions is set for a route whose methods exclude OPTIONS, and listsOptions if they name it.
+	lacksOptions, listsOptions bool
+	disabled                   bool
 	// readsConsumer is set for a plugin whose condition does so.
 	readsConsumer bool
 	// requestLiterals are the paths, hosts and methods in a plugin's condition.

@@ -33,9 +33,8 @@ type search struct {
 	logins map[loginQuery]loginOrder
 	// offers caches isOffered.
 	offers map[group]bool
-	// columns and options cache column and answersOptions.
+	// columns caches column.
 	columns columns
-	options map[group]bool
 	// covered caches coveredBy, partials the classes of hiderIn, and open caches isOpen.
 	covered  map[coverQuery][][]placedGuard
 	partials map[group][][]*summary
@@ -61,7 +60,6 @@ func (c *Checker) newSearch(tx store.Tx, x *index) *search {
 		threats:  map[string]map[string]isolation.Threats{},
 		columns:  columns{},
 		offers:   map[group]bool{},
-		options:  map[group]bool{},
 		covered:  map[coverQuery][][]placedGuard{},
 		open:     map[openQuery]bool{},
 		partials: map[group][][]*summary{},
@@ -130,7 +128,7 @@ func (q *search) findingsOf(s *summary) []finding {
 	}
 	list = append(list, q.bypassedGuards(s)...)
 	list = append(list, q.replacedDenials(s)...)
-	return slices.Concat(list, q.missedPreflights(s), q.index.uncoveredSNI(s), q.hiddenPlugins(s), q.openLogins(s))
+	return slices.Concat(list, q.index.missedPreflights(s), q.index.uncoveredSNI(s), q.hiddenPlugins(s), q.openLogins(s))
 }
 
 func (q *search) addFinding(s *summary, f finding) {
