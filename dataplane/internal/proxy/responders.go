@@ -53,7 +53,8 @@ func (rc *requestContext) addResponder(step *plan.Step, config *plan.Instance) {
 		return
 	}
 
-	if step.ServesAtOnce {
+	// The ordering of a plugin such as ai-proxy is about its access phase, and does not open its list of models.
+	if step.ServesAtOnce && (config.Stage.Responds() || !r.hasTaken) {
 		rc.respond(r)
 		return
 	}

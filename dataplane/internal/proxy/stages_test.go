@@ -240,6 +240,14 @@ func TestStages(t *testing.T) {
 	}
 }
 
+func TestAnOrderedAIProxyListsModelsAfterTheLogin(t *testing.T) {
+	t.Parallel()
+	g := newGateway(t, nil)
+	g.serveStages(pathServer(t), newCalledServer(t), []string{keyAuth, aiProxy + `,"ordering":{"before":{"access":["key-auth"]}}`})
+	g.wantStatus("/v1/models", http.StatusUnauthorized)
+	g.wantStatus("/v1/models", http.StatusOK, "Apikey: bob")
+}
+
 // An MCP request does not pass the plugins that prepare a call to the route's own backend, whose secret its tools would forward.
 func TestMCPSkipsWhatPreparesTheUpstreamCall(t *testing.T) {
 	t.Parallel()

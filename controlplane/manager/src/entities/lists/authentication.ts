@@ -5,7 +5,13 @@ import type { Authentication, Column, Filter } from '@/components/list/list'
 import { titleOf } from '@/entities/plugins/titles'
 
 /** Why a request without credentials can pass a plugin. */
-const exceptions: Record<string, string> = { anonymous: 'or anonymous', condition: 'on a condition', log_only: 'log-only', optional: 'optional' }
+const exceptions: Record<string, string> = {
+  anonymous: 'or anonymous',
+  condition: 'on a condition',
+  log_only: 'log-only',
+  optional: 'optional',
+  ordering: 'after a plugin that responds',
+}
 
 const distinct = (texts: string[]) => [...new Set(texts)].join(', ')
 const note = (text: string) => h('div', { class: 'sluice-muted' }, line(text))
