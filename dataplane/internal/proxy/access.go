@@ -27,7 +27,7 @@ func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 
 	p.traffic.BeginPending(&rc.traffic, x, rc.route)
 	rc.share.Admit(x, &p.gate, rc.route.Service)
-	if rc.search.MayHaveReadings() {
+	if rc.search.MayHaveReadings(rc.route) {
 		rc.guardBeforeAccess()
 	}
 	rc.runAccessPhase()
@@ -62,7 +62,8 @@ func (rc *requestContext) endAccess() {
 
 func (rc *requestContext) runChain() {
 	steps := rc.route.Chain.Steps
-	if rc.lineage.HasParent() || rc.verdicts.IsRewound() {
+	awaitsLogins := rc.awaitsLogins()
+	if rc.lineage.HasParent() || rc.verdicts.IsRewound() || awaitsLogins {
 		n := subrequest.AuthenticationSteps(steps)
 		rc.runAccessSteps(steps[:n])
 		rc.verdicts.Rejoin(rc.x)
@@ -70,6 +71,9 @@ func (rc *requestContext) runChain() {
 	}
 	if rc.lineage.HasParent() {
 		rc.lineage.InheritCaller(rc.x)
+	}
+	if awaitsLogins {
+		rc.runReadingGuards(afterLogins)
 	}
 	rc.runAccessSteps(steps)
 	if rc.route.Chain.Ordered {

@@ -27,7 +27,7 @@ func (rc *requestContext) conditionMetInRewrite(i *plan.Instance) bool {
 }
 
 func (rc *requestContext) evalCondition(i *plan.Instance) bool {
-	ok, err := rc.evalInAnyForm(i.Condition)
+	ok, err := rc.evalInAnyForm(i)
 	switch {
 	case err == nil:
 	case i.IsLogOnly():

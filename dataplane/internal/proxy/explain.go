@@ -125,7 +125,7 @@ func (rc *requestContext) explainPlugins(plugins *plan.Chain, routed *explain.Ro
 		runs := true
 		if inst.Condition != nil {
 			var err error
-			if runs, err = inst.Condition.Eval(&rc.search.Query.Request, rc); err == nil {
+			if runs, err = rc.evalInAnyForm(inst); err == nil {
 				listed.ConditionMet = &runs
 			} else {
 				listed.ConditionError = err.Error()

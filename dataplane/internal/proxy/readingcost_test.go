@@ -34,7 +34,11 @@ func costClient(t testing.TB, route string, isGuarded bool) func(request []byte)
 		g.put("routes", 2, `"paths":["/admin","/x/admin","/Staff","~/(en|de|fr)/account"],"service":1,"strip_path":false`),
 		g.put("plugins", 1, `"name":"key-auth","route":2,"enabled":%t`, isGuarded),
 	)
+	return g.statusClient()
+}
 
+func (g *gateway) statusClient() func(request []byte) int {
+	t := g.t
 	var c net.Conn
 	responses := new(bufio.Reader)
 	connect := func() {
@@ -176,6 +180,33 @@ func BenchmarkSpellings(b *testing.B) {
 					}
 				})
 			}
+		}
+	}
+}
+
+// BenchmarkPlainPaths measures round trips of a plain request, on a backend that has another route with a guard, and without one.
+func BenchmarkPlainPaths(b *testing.B) {
+	const login = `plugins 1 "name":"key-auth","route":1,"config":{"anonymous":"guest"}`
+	for name, entities := range map[string][]string{
+		"prefix":   {`routes 1 "paths":["/"],"strip_path":false,"service":1`},
+		"stripped": {`routes 1 "paths":["/shop"],"service":1`},
+		"host":     {`routes 1 "paths":["/shop"],"hosts":["h"],"service":1`},
+		"login":    {`routes 1 "paths":["/shop"],"service":1`, `consumers 1 "username":"guest"`, login},
+	} {
+		for _, isGuarded := range []bool{false, true} {
+			g := newGateway(b, nil)
+			g.serve(append(g.parseEntities(entities),
+				g.put("services", 1, `"url":%q`, zeroAllocUpstream(b)),
+				g.put("routes", 2, `"paths":["/admin"],"service":1,"strip_path":false`),
+				g.put("plugins", 2, `"name":"key-auth","route":2,"enabled":%t`, isGuarded),
+			)...)
+			send := g.statusClient()
+			request := []byte("GET /shop/items/1234?page=2 HTTP/1.1\r\nHost: h\r\n" + strings.Repeat("X-Header: value\r\n", 10) + "\r\n")
+			b.Run(fmt.Sprintf("%s/guarded=%t", name, isGuarded), func(b *testing.B) {
+				for b.Loop() {
+					send(request)
+				}
+			})
 		}
 	}
 }

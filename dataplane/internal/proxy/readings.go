@@ -19,10 +19,15 @@ func (rc *requestContext) guardBeforeAccess() {
 	if len(rc.search.Readings) == 0 || x.Exited() || x.Request.IsCORSPreflight() {
 		return
 	}
-	rc.runReadingGuards()
-	if !x.Exited() && rc.taker == nil && rc.route.Chain.HasLogin() {
+	rc.runReadingGuards(beforeLogins)
+	if rc.search.Decided > 0 && !x.Exited() && rc.taker == nil && rc.route.Chain.HasLogin() {
 		rc.verdicts.Rewind(x)
 	}
+}
+
+// awaitsLogins reports whether guardBeforeAccess has left readings for after the logins of the request's own route.
+func (rc *requestContext) awaitsLogins() bool {
+	return rc.search.Decided < len(rc.search.Readings) && rc.reading == nil && !rc.x.Request.IsCORSPreflight()
 }
 
 // guardAfterAccess runs the guards that have not decided yet, and those for a path that a plugin has changed.
@@ -37,16 +42,32 @@ func (rc *requestContext) runLateGuards() {
 	if !rc.x.Exited() && rc.search.IsOutdated(rc.x) {
 		rc.search.FindReadings(rc.plan, rc.x, rc.route)
 	}
-	rc.runReadingGuards()
+	if !rc.verdicts.IsOpen() && len(rc.search.Readings) > 0 { // a guard has changed the path
+		rc.verdicts.Open(rc.x)
+	}
+	rc.runReadingGuards(afterLogins)
 }
+
+// moment says whether the logins of the request's own route have run.
+type moment bool
+
+const (
+	beforeLogins moment = false
+	afterLogins  moment = true
+)
 
 // runReadingGuards runs the guards of the routes that take another reading of the request; see routing.Reading.
 // The last login names the caller.
-func (rc *requestContext) runReadingGuards() {
+//
+//go:noinline
+func (rc *requestContext) runReadingGuards(at moment) {
 	x := rc.x
 	s := &rc.search
 	for ; s.Decided < len(s.Readings) && !x.Exited(); s.Decided++ {
 		reading := &s.Readings[s.Decided]
+		if at == beforeLogins && reading.FollowsLogins() {
+			return
+		}
 		if rc.taker == nil && reading.Route.Chain.HasLogin() {
 			rc.verdicts.Rewind(x)
 		}
@@ -138,18 +159,21 @@ func (rc *requestContext) showForm(f routing.Form) {
 	rc.search.Query.Path = f.Path
 }
 
-// evalInAnyForm evaluates a condition on the request, or on the forms of the reading whose guards are running.
-func (rc *requestContext) evalInAnyForm(c *condition.Condition) (ok bool, err error) {
-	if rc.reading == nil {
-		return c.Eval(&rc.search.Query.Request, rc)
+// evalInAnyForm evaluates a config's condition. That of a guard is also met if it holds in another reading of the request.
+func (rc *requestContext) evalInAnyForm(i *plan.Instance) (bool, error) {
+	ok, err := i.Condition.Eval(&rc.search.Query.Request, rc)
+	if ok || err != nil || i.Spellings == nil || rc.route == nil || rc.stream || rc.x.Exited() {
+		return ok, err
 	}
+	return (rc.reading != nil || routing.HasOtherForms(rc.x, rc.route, i)) && rc.holdsInAnotherForm(i), nil
+}
 
-	defer rc.showForm(rc.reading.Form)
-	for _, form := range rc.reading.Forms {
-		rc.showForm(form)
-		if ok, err = c.Eval(&rc.search.Query.Request, rc); ok || err != nil {
-			break
-		}
-	}
-	return ok, err
+//go:noinline
+func (rc *requestContext) holdsInAnotherForm(i *plan.Instance) bool {
+	current := routing.Form{Method: rc.x.Request.Method, Path: rc.x.Request.Path}
+	defer rc.showForm(current)
+	return rc.search.HoldsInAnotherForm(rc.x, rc.route, rc.reading, i, func(c *condition.Condition, f routing.Form) (bool, error) {
+		rc.showForm(f)
+		return c.Eval(&rc.search.Query.Request, rc)
+	})
 }

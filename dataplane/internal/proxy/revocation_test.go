@@ -187,11 +187,12 @@ func TestStreamOfAnEditedToken(t *testing.T) {
 func (g *gateway) parseEntities(entities []string) (changes []config.Change) {
 	g.t.Helper()
 	for _, text := range entities {
-		var kind, fields string
+		var kind string
 		var number int
-		if _, err := fmt.Sscan(text, &kind, &number, &fields); err != nil {
+		if _, err := fmt.Sscan(text, &kind, &number); err != nil {
 			g.t.Fatal(err)
 		}
+		fields := strings.SplitN(text, " ", 3)[2]
 		for n := 10; n < 50; n++ {
 			fields = strings.ReplaceAll(fields, fmt.Sprint("@", n), fmt.Sprintf(`{"id":%q}`, numberedID(n)))
 		}

@@ -165,8 +165,8 @@ func (e *entry) matches(q *Request, rest string) bool {
 		}
 	}
 
-	if s := e.matcher; s != nil {
-		if ok, err := s.match(q); err != nil {
+	if e.matcher != nil && e != q.assumed {
+		if ok, err := e.runMatcher(q); err != nil {
 			undecided = err
 		} else if !ok {
 			return false
@@ -182,6 +182,23 @@ func (e *entry) matches(q *Request, rest string) bool {
 // endsAtSegment reports whether the entry's key may be followed by rest.
 func (e *entry) endsAtSegment(rest string) bool {
 	return !e.wholeSegments || urlpath.EndsAtSegment(e.key, rest)
+}
+
+// freeOwnRuns is how often a regex of Request.Own that needs the engine runs without counting in Request.Passes.
+// Any request for that route runs it twice, so this multiplies no request's cost by more than about eight.
+const freeOwnRuns = 16
+
+func (e *entry) runMatcher(q *Request) (bool, error) {
+	s := e.matcher
+	if e.entity != q.Own || s.regex == nil || s.regex.simple != nil || q.OwnRuns >= freeOwnRuns {
+		return s.match(q)
+	}
+
+	q.OwnRuns++
+	passes := q.Passes
+	ok, err := s.match(q)
+	q.Passes = passes
+	return ok, err
 }
 
 func (s *entryMatcher) match(q *Request) (bool, error) {

@@ -1,11 +1,10 @@
 package router
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/base/urlpath"
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/match/literal"
 )
@@ -22,29 +21,48 @@ var (
 	methodField = expression.MethodField()
 )
 
-// anyPath is the literal that every path has.
-var anyPath = literal.Literal{AtStart: true}
+// anyText is the literal that every host and path has.
+var anyText = literal.Literal{AtStart: true}
 
-// PathLiterals returns literals of which a path must have one, in any case, to match a route.
+// Literals returns literals of which a request's host must have one to match a route, and those for its path, in any case.
 // For example, that is "/admin" at the start for the path "/admin", and anywhere for "~/(en|de)/admin".
-func PathLiterals(flavor entity.Flavor, r *entity.Route) (out literal.Clause) {
-	if len(r.Paths) == 0 || r.Expression != "" {
-		return literal.Clause{anyPath}
+// The table must have the route.
+func (t *Table) Literals(id string) (hosts, paths literal.Clause) {
+	c, _ := t.routes.Get(id)
+	hostSet := map[literal.Literal]bool{}
+	pathSet := map[literal.Literal]bool{}
+	for _, e := range c.entries {
+		hostSet[e.hostLiteral()] = true
+		for _, l := range e.pathLiterals() {
+			pathSet[l] = true
+		}
 	}
 
-	for _, p := range r.Paths {
-		path := urlpath.ParseRoutePath(p)
-		if !path.Regex {
-			out = append(out, literal.Literal{Text: path.Text, AtStart: true})
-			continue
-		}
-		clauses := literal.Required(anchor(flavor, path.Text))
-		if len(clauses) == 0 {
-			return literal.Clause{anyPath}
-		}
-		out = append(out, clauses[0]...)
+	paths = slices.Collect(maps.Keys(pathSet))
+	if min(len(hostSet), len(pathSet)) > maxIndexFactor { // callers index each combination
+		return literal.Clause{anyText}, paths
 	}
-	return out
+	return slices.Collect(maps.Keys(hostSet)), paths
+}
+
+func (e *entry) hostLiteral() literal.Literal {
+	return literal.Literal{Text: e.host, AtStart: e.hostKind != hostSuffix, AtEnd: e.hostKind == hostExact || e.hostKind == hostSuffix}
+}
+
+func (e *entry) pathLiterals() (out literal.Clause) {
+	if e.matcher != nil {
+		isOfOtherField := func(k expression.Key) bool { return *k.Field != *pathField }
+		for _, c := range e.matcher.clauses() {
+			if slices.ContainsFunc(c, isOfOtherField) {
+				continue
+			}
+			for _, k := range c {
+				out = append(out, k.Literal)
+			}
+			return out
+		}
+	}
+	return literal.Clause{{Text: e.key, AtStart: true}}
 }
 
 // mayIndex reports whether each entry of the route may be stored under that many keys.

@@ -1,6 +1,8 @@
 package router
 
 import (
+	"regexp"
+	"strings"
 	"sync/atomic"
 
 	"github.com/sluice-gateway/sluice/shared/match/literal"
@@ -14,7 +16,9 @@ type pathRegex struct {
 	source string
 	names  []string
 	simple *simpleRegex
-	engine atomic.Pointer[schema.Regex]
+	// excludesLetters is set if the regex may match a path, and not its lower case.
+	excludesLetters bool
+	engine          atomic.Pointer[schema.Regex]
 	// screen is built for the first Request that IsReading.
 	screen atomic.Pointer[literal.Filter[string]]
 }
@@ -24,11 +28,18 @@ func newPathRegex(source string) (*pathRegex, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &pathRegex{source: source, names: regex.Names(), simple: newSimpleRegex(source)}
+	p := &pathRegex{source: source, names: regex.Names(), simple: newSimpleRegex(source), excludesLetters: hasExclusion(source)}
 	if p.simple == nil {
 		p.engine.Store(regex)
 	}
 	return p, nil
+}
+
+// exclusion matches a negative look-around, and a negated class with a letter or an escape.
+var exclusion = regexp.MustCompile(`\(\?<?!|\[\^\]?[^\]]*(?:\pL|\\\w)`)
+
+func hasExclusion(source string) bool {
+	return strings.ContainsAny(source, "![") && exclusion.MatchString(source)
 }
 
 // regex returns the engine, compiling it on first use.

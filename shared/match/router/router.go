@@ -44,12 +44,31 @@ type Request struct {
 	Passes int
 	// IsReading marks the searches of such a caller. They skip a pattern whose literal text the path lacks.
 	IsReading bool
+	// Own is the route that such a caller has already found, or nil. Its regex fills no Prefix and no captures again.
+	Own *entity.Route
+	// OwnRuns counts the runs of that regex that Passes has left out; see freeOwnRuns.
+	OwnRuns int
+
+	// assumed is an entry whose regex counts as matched; see AssumeMatch.
+	assumed *entry
 
 	// budget limits the regex backtracking of one search.
 	// undecided is the last entry in the search whose regex reached the step limit.
 	// Both are zero between searches.
 	budget    backtrack.Budget
 	undecided *entry
+}
+
+// AssumeMatch spares the following searches the regex of m's route. They must be for m's path, as it is or in lower case.
+// It does nothing for a regex that may exclude small letters, as "~/(?!admin)" does. nil ends the assumption.
+func (q *Request) AssumeMatch(m *Match) {
+	q.assumed = nil
+	if m == nil {
+		return
+	}
+	if e := m.hit.matchedEntry(); e.matcher != nil && e.matcher.regex != nil && !e.matcher.regex.excludesLetters {
+		q.assumed = e
+	}
 }
 
 // endSearch resets the search state and returns the last undecided entry, or nil.
@@ -305,6 +324,9 @@ func (h *bestMatch) fillMatch(q *Request, m *Match) {
 		}
 	case s.regex != nil:
 		m.Prefix = ""
+		if e.entity == q.Own {
+			return
+		}
 		found := s.regex.find(q.Path, m)
 		if found == nil {
 			return

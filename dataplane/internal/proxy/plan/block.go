@@ -273,6 +273,7 @@ func (s *Step) consumerConfigs(index *scopeIndex) (ids []string) {
 func (c *Chain) withStep(index int, s Step) *Chain {
 	next := *c
 	next.Steps = slices.Insert(slices.Clone(c.Steps), index, s)
+	next.summarize()
 	return &next
 }
 

@@ -23,6 +23,8 @@ type Instance struct {
 	Phases    pdk.Phases
 	// Condition selects the requests that the config applies to; nil selects all.
 	Condition *condition.Condition
+	// Spellings is nil unless the config is a guard whose condition reads the path or the method.
+	Spellings *Spellings
 	// WebSocketOnly limits the config to ws and wss routes.
 	WebSocketOnly bool
 	// IsGuard is set if the config's job is to refuse requests.
@@ -64,6 +66,7 @@ func (i *Instance) setEntity(e *entity.Plugin) {
 // setCondition takes the compiled form of Entity.Condition, or nil.
 func (i *Instance) setCondition(when *condition.Condition) {
 	i.Condition = when
+	i.Spellings = spellingsOf(i)
 
 	checks := i.Plugin.Traits.ChecksAddress
 	inConfig := checks != nil && checks(i.Entity.Config)
@@ -183,7 +186,10 @@ type Chain struct {
 	// Rules is nil unless the route has backends, mirrors, filters or timeouts.
 	Rules *Rules
 	// cycle describes the circular ordering that left the steps in priority order, or is "".
-	cycle string
+	cycle  string
+	guards guardSummary
+	// leaves is the result of chain.KeptByPlugins.
+	leaves chain.Kept
 }
 
 // Has reports whether a plugin has a step in the chain, for any consumer.

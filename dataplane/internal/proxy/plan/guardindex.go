@@ -5,32 +5,19 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sluice-gateway/sluice/shared/base/cow"
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/literal"
 	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
-// guardIndex describes the guarded routes: those with a guard that is not global.
+// guardIndex describes the guarded routes.
 type guardIndex struct {
-	// backends counts them by the address of their backend, and blocking counts those of Route.Blocks.
-	backends cow.Map[int]
-	blocking int
+	paths guardedPaths
+	// blocking is like an element of paths, for the routes of Route.Blocks.
+	blocking literal.Index[*guardedHost]
 	// mixedCase holds those with capitals in their paths, under their paths in lower case.
 	mixedCase routing
-	paths     guardedPaths
-}
-
-// HasGuardsFor reports whether a guarded route may keep requests from the backend of a service.
-func (p *Plan) HasGuardsFor(s *Service) bool {
-	if p.guards.blocking > 0 {
-		return true
-	}
-	if p.guards.backends.Len() == 0 {
-		return false
-	}
-	_, found := p.guards.backends.Get(s.Backend.Address)
-	return found
 }
 
 // HasMixedCaseGuards reports whether MatchMixedCase can find a route.
@@ -41,6 +28,27 @@ func (p *Plan) MatchMixedCase(l *Listener, q *router.Request, m *router.Match) (
 	return p.guards.mixedCase.table(l).match(q, m)
 }
 
+// MatchKeeper is router.Table.MatchKeeper among the routes of a workspace.
+func (p *Plan) MatchKeeper(l *Listener, q *router.Request, workspace string, winner, m *router.Match) (*Route, bool) {
+	return p.routing[requests].table(l).matchKeeper(q, workspace, winner, m)
+}
+
+// MatchMixedCaseKeeper is like MatchKeeper for the routes of MatchMixedCase.
+func (p *Plan) MatchMixedCaseKeeper(l *Listener, q *router.Request, workspace string, winner, m *router.Match) (*Route, bool) {
+	return p.guards.mixedCase.table(l).matchKeeper(q, workspace, winner, m)
+}
+
+func (t *routeTable) matchKeeper(q *router.Request, workspace string, winner, m *router.Match) (*Route, bool) {
+	isInWorkspace := func(slot uint32) bool {
+		r := t.routes.get(slot)
+		return r != nil && r.Workspace == workspace
+	}
+	if !t.router.MatchKeeper(q, winner, isInWorkspace, m) {
+		return nil, false
+	}
+	return t.routes.get(m.Slot), true
+}
+
 // indexGuards updates the guardIndex for the affected routes, which p must already have.
 func (n *buildState) indexGuards(p *Plan, affected []change) {
 	index := n.from.guards
@@ -48,22 +56,28 @@ func (n *buildState) indexGuards(p *Plan, affected []change) {
 		index.mixedCase.router = router.New(n.b.options.Flavor)
 	}
 
-	backends := index.backends.Edit()
 	paths := index.paths.Edit()
-	count := func(r *Route, change int) (isGuarded bool) {
-		tallyPaths(paths, n.b.options.Flavor, r, change)
+	count := func(in *Plan, r *Route, change int) (isGuarded bool) {
+		table := in.routing[requests].tableOf(r.Entity).router
 		for share := range r.Shares {
 			switch {
-			case !share.Chain.hasBeyond(&Chain{}, isPlacedGuard):
+			case share.guardHash() == 0:
 				continue
 			case share.Service != nil:
-				addCount(backends, share.Service.Backend.Address, change)
+				address := share.Service.Backend.Address
+				hosts, _ := paths.Get(address)
+				hosts = withRoute(hosts, table, share, change)
+				if hosts.IsEmpty() {
+					paths.Delete(address)
+				} else {
+					paths.Set(address, hosts)
+				}
 			case share.Blocks():
-				index.blocking += change
+				index.blocking = withRoute(index.blocking, table, share, change)
 			default:
 				continue
 			}
-			isGuarded = true
+			isGuarded = isGuarded || share.IsHTTPSOnly() || share.Chain.hasBeyond(&Chain{}, isPlacedGuard)
 		}
 		return isGuarded
 	}
@@ -72,12 +86,12 @@ func (n *buildState) indexGuards(p *Plan, affected []change) {
 	edit := index.mixedCase.edit(n.b.options.Flavor, 0)
 	for _, c := range affected {
 		if old := n.from.routing[requests].route(c.id); old != nil {
-			count(old, -1)
+			count(n.from, old, -1)
 		}
 
 		var lower *entity.Route
 		r := p.routing[requests].route(c.id)
-		if r != nil && count(r, 1) {
+		if r != nil && count(p, r, 1) {
 			lower = withLowerPaths(r.Entity)
 		}
 		if lower != nil && router.Compiles(n.b.options.Flavor, lower) {
@@ -90,21 +104,11 @@ func (n *buildState) indexGuards(p *Plan, affected []change) {
 
 	edit.compile() // each route compiles
 	index.mixedCase = edit.apply(requests, built)
-	index.backends = backends.Done()
 	index.paths = paths.Done()
 	p.guards = index
 }
 
 func isPlacedGuard(s *Step) bool { return s.isGuard() && !s.isGlobal() }
-
-func addCount(counts *cow.Edit[int], key string, change int) {
-	n, _ := counts.Get(key)
-	if n+change == 0 {
-		counts.Delete(key)
-		return
-	}
-	counts.Set(key, n+change)
-}
 
 var (
 	// pathComparison matches a comparison of the path in an expression. Its group is the text or the pattern.

@@ -91,5 +91,6 @@ func (c *Chain) omitting(missing Step) *Chain {
 			s.Base = nil
 		}
 	}
+	next.summarize()
 	return &next
 }

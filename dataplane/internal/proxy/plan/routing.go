@@ -46,6 +46,15 @@ func (r *routing) listenerTable(l *Listener) *routeTable {
 	return noRoutes
 }
 
+// tableOf returns one of the tables that have a route.
+func (r *routing) tableOf(e *entity.Route) *routeTable {
+	if len(e.Listeners) == 0 {
+		return &r.routeTable
+	}
+	t, _ := r.byListener.Get(e.Listeners[0])
+	return t
+}
+
 // count returns the number of routes.
 func (r *routing) count() int { return r.router.Len() + r.attached.Len() }
 

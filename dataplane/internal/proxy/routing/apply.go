@@ -64,24 +64,8 @@ func rejectProtocol(x *pdk.Exchange, r *plan.Route) (rejected bool) {
 		return false
 	}
 
-	if r.HTTPS && !r.HTTP && !secure {
-		status := r.Entity.HTTPSRedirectStatusCode
-		if status == 0 || status == 426 {
-			x.Response.Header.Set("Connection", "Upgrade")
-			x.Response.Header.Set("Upgrade", "TLS/1.2, HTTP/1.1")
-			return fail(426, "Please use HTTPS protocol", describeTLSOnly(x, "HTTPS"))
-		}
-
-		uri := q.RawPath
-		if q.HasQuery {
-			uri = x.Text.Concat(uri, "?", q.RawQuery)
-		}
-		host := q.ForwardedHost
-		if q.Trusted {
-			host = cmp.Or(q.Header.Get("X-Forwarded-Host"), host) // including its port
-		}
-		x.Response.Header.Set("Location", x.Text.Concat("https://", host, uri))
-		respond.ExitWithHTMLPage(x, status)
+	if r.IsHTTPSOnly() && !secure {
+		requireHTTPS(x, r, "")
 		return true
 	}
 
@@ -91,6 +75,29 @@ func rejectProtocol(x *pdk.Exchange, r *plan.Route) (rejected bool) {
 		return fail(426, "Please use WebSocket protocol", x.Text.Concat("the route accepts only WebSocket handshakes", DescribeLostUpgrade(x)))
 	}
 	return false
+}
+
+// requireHTTPS responds to a request without TLS as a route that accepts only HTTPS says. reason starts that of a refusal.
+func requireHTTPS(x *pdk.Exchange, r *plan.Route, reason string) {
+	q := &x.Request
+	status := r.Entity.HTTPSRedirectStatusCode
+	if status == 0 || status == 426 {
+		x.Response.Header.Set("Connection", "Upgrade")
+		x.Response.Header.Set("Upgrade", "TLS/1.2, HTTP/1.1")
+		respond.Fail(x.WithReason(concat(&x.Text, reason, describeTLSOnly(x, "HTTPS"))), 426, "Please use HTTPS protocol")
+		return
+	}
+
+	uri := q.RawPath
+	if q.HasQuery {
+		uri = x.Text.Concat(uri, "?", q.RawQuery)
+	}
+	host := q.ForwardedHost
+	if q.Trusted {
+		host = cmp.Or(q.Header.Get("X-Forwarded-Host"), host) // including its port
+	}
+	x.Response.Header.Set("Location", x.Text.Concat("https://", host, uri))
+	respond.ExitWithHTMLPage(x, status)
 }
 
 // DescribeLostUpgrade returns a clause, to append to a reason, about a request that began as a WebSocket handshake

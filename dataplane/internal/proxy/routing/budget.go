@@ -47,10 +47,38 @@ func (r *reader) spendOnSearch() bool {
 	return r.spend(passes * max(len(r.Query.Path), minSearchBytes))
 }
 
-// readingsOf is urlpath.Readings within the budget. The checks of one request often need those of the same path.
+// readingsOf is urlpath.Readings within the budget. The checks of one request often need those of paths that end alike,
+// such as the client's and the rewritten one. So the segments before the first odd one are set aside, unless a ".." may remove them.
 func (r *reader) readingsOf(path string) (list []string, climbs bool) {
-	if len(r.lastReadings) == 0 || r.lastReadings[0] != path {
-		r.lastReadings, r.lastClimbs = urlpath.Readings(path, func(bytes int) bool { return r.spend(copyPasses * bytes) })
+	start := 0
+	if !mayHaveParentSegment(path) {
+		start = firstOddSegment(path)
 	}
-	return r.lastReadings, r.lastClimbs
+	if len(r.lastReadings) == 0 || r.lastReadings[0] != path[start:] {
+		r.lastReadings, r.lastClimbs = urlpath.Readings(path[start:], func(bytes int) bool { return r.spend(copyPasses * bytes) })
+	}
+	if start == 0 {
+		return r.lastReadings, r.lastClimbs
+	}
+
+	list = []string{path}
+	for _, end := range r.lastReadings[1:] {
+		if r.spend(len(end)) {
+			list = append(list, path[:start]+end)
+		}
+	}
+	return list, false
+}
+
+// firstOddSegment returns the position of the slash before the first segment that a backend may read differently, or of the last slash.
+func firstOddSegment(path string) (start int) {
+	for i := range len(path) {
+		switch c := path[i]; {
+		case c == ';', c == '%', c == '\\', i == start+1 && (c == '/' || c == '.'):
+			return start
+		case c == '/':
+			start = i
+		}
+	}
+	return start
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
@@ -23,7 +24,11 @@ type forwarding struct {
 func (r *reader) findForwarding() forwarding {
 	x := r.x
 	q := &x.Request
-	f := forwarding{removed: strings.TrimSuffix(x.MatchedPrefix, "/"), added: strings.TrimSuffix(r.route.Service.Base, "/")}
+	f := forwarding{removed: strings.TrimSuffix(x.MatchedPrefix, "/")}
+	if r.route.Service == nil {
+		return f
+	}
+	f.added = strings.TrimSuffix(r.route.Service.Base, "/")
 	byFilter := r.route.Chain.Rules != nil && x.MatchedPrefix == ""
 	if !r.byPlugin && !byFilter {
 		return f
@@ -60,6 +65,9 @@ func (r *reader) findForwarding() forwarding {
 
 // appendForwarded appends the readings of what follows the added path at the backend. paths are the readings of the client's path.
 func (r *reader) appendForwarded(list, paths []string) []string {
+	if !r.others.Have(plan.AsForwarded) {
+		return list
+	}
 	if r.isRewritten {
 		readings, _ := r.readingsOf(r.rest)
 		return append(list, readings...)
@@ -127,29 +135,46 @@ func (r *reader) tryForwarded(method, rest string) {
 
 // tryBelow records a route that takes root+rest, and would forward the same path as the request's route does.
 //
-// Such a request has an ordinary spelling, and may be meant. So only a login or an access list counts, and only if the
-// request's route has none of its own. A guarded route that covers the root does not count: the request's route is
-// then another entrance to it, or to a part of it.
+// Such a request has an ordinary spelling, and may be meant. So only a route with a login or an access list counts. If the request's
+// route has one of its own, it is another entrance, which skips the logins. A guarded route that covers the root does not count:
+// the request's route then leads to all of it, or to a part that the operator has chosen.
 func (r *reader) tryBelow(method, root, rest string) {
-	r.eachMatch(method, concat(&r.x.Text, root, rest), stripped, func(found *plan.Route, m *router.Match, reading string) {
-		for share := range found.Shares {
-			isSameServer := share.Service != nil && share.Service.Backend.Address == r.route.Service.Backend.Address
-			if !isSameServer || !share.ControlsAccessBeyond(r.route) || r.route.ControlsAccessBeyond(share) {
+	r.eachMatch(method, concat(&r.x.Text, root, rest), stripped, func(c claim) {
+		for share := range c.route.Shares {
+			own := c
+			own.kept = min(c.kept, r.leftBehindEntrance(share))
+			if !r.hasBackend(share) || !share.ControlsAccessBeyond(r.route) || !share.GuardsBeyond(r.route, own.kept) {
 				continue
 			}
-			if !r.spend(len(reading)) {
+			if !r.spend(len(c.path)) {
 				return
 			}
 			forwarded := concat(&r.x.Text, r.added, rest)
-			if !strings.EqualFold(strings.TrimSuffix(r.upstreamPath(share, m, reading), "/"), strings.TrimSuffix(forwarded, "/")) {
+			if !strings.EqualFold(strings.TrimSuffix(r.upstreamPath(share, c.match, c.path), "/"), strings.TrimSuffix(forwarded, "/")) {
 				continue
 			}
 
-			if !r.covers(m, root) && !r.covers(m, concat(&r.x.Text, root, cmp.Or(r.fixedRest, "/"))) {
-				r.record(share, m, reading)
+			if !r.covers(c.match, root) && !r.covers(c.match, concat(&r.x.Text, root, cmp.Or(r.fixedRest, "/"))) {
+				r.record(share, own)
 			}
 		}
 	})
+}
+
+// leftBehindEntrance returns the guards of a route that decide if the request's route forwards to its path.
+func (r *reader) leftBehindEntrance(guarded *plan.Route) chain.Kept {
+	switch {
+	case !r.route.ControlsAccessBeyond(guarded):
+		return plan.EveryGuard
+	case r.route.Chain.HasLogin():
+		return chain.KeepsLists
+	}
+	return chain.KeepsNothing
+}
+
+// hasBackend reports whether a route goes to the same server as the request's.
+func (r *reader) hasBackend(other *plan.Route) bool {
+	return other.Service != nil && other.Service.Backend.Address == r.route.Service.Backend.Address
 }
 
 // covers reports whether the route of m also matches a path, as it is or in lower case.

@@ -9,12 +9,19 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/match/router"
-	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// visitor gets a route that takes a reading, with its match and the reading's path.
-type visitor func(found *plan.Route, m *router.Match, path string)
+// claim is a route that takes a reading, or keeps it, with its match and the reading's path.
+type claim struct {
+	route *plan.Route
+	match *router.Match
+	path  string
+	// kept says which of its guards decide, and winner is as in Reading.
+	kept   chain.Kept
+	winner *entity.Route
+}
 
 // origin says where the path of a reading comes from.
 type origin uint8
@@ -27,69 +34,165 @@ const (
 	stripped
 )
 
-// eachMatch visits the other routes of the workspace that take a reading. It also tries the forms that a lenient
+// eachMatch visits the other routes of the workspace that take a reading, or keep it. It also tries the forms that a lenient
 // backend such as Express takes for the same request: HEAD as GET, without a final slash, and in any case.
-func (r *reader) eachMatch(method, path string, from origin, visit visitor) {
+func (r *reader) eachMatch(method, path string, from origin, visit func(claim)) {
 	paths := []string{path, strings.TrimSuffix(path, "/")}
 	if path == "/" || paths[1] == path {
 		paths = paths[:1]
 	}
-	if from != asSent && !slices.ContainsFunc(paths, r.mayBeGuarded) {
+	kind := plan.AnyReading
+	if from == stripped {
+		kind = plan.AsForwarded
+	}
+	if !slices.ContainsFunc(paths, func(p string) bool { return r.mayTake(kind, p) }) {
 		return
 	}
 
-	match := func(method, path string, m *router.Match) *plan.Route {
-		found := r.match(method, path, m, r.plan.Match)
-		if from == stripped && r.hasGuards(found) {
-			return r.keepNamesWhole(found, method, path, m, r.plan.Match)
-		}
-		return found
-	}
-
-	exact := &r.Match
+	s := formSearch{reader: r, from: from, exact: &r.Match, exactRoute: r.route}
+	s.mayBeKept = slices.ContainsFunc(paths, func(p string) bool { return r.mayTake(plan.AsSent, p) })
 	if from != asSent {
-		exact = &r.scratch.exact
-		if found := match(method, path, exact); r.isOther(found) {
-			visit(found, exact, path)
+		s.exact = &r.scratch.exact
+		s.exactRoute = s.find(method, path, s.exact, r.plan.Match)
+		if r.isOther(s.exactRoute) {
+			visit(claim{route: s.exactRoute, match: s.exact, path: path, kept: plan.EveryGuard})
 		}
 	}
-
-	lenient := &r.scratch.lenient
-	offer := func(found *plan.Route, path string) {
-		if r.isOther(found) && lenient.Overrules(exact) {
-			visit(found, lenient, path)
-		}
-	}
+	s.longest = s.visitKeeper(Form{method, path}, nil, asItIs, 0, visit)
 
 	methods := []string{method, http.MethodGet}
 	if method != http.MethodHead {
 		methods = methods[:1]
 	}
-
 	for _, p := range paths {
 		lower := r.lower(p)
-		for _, m := range methods {
-			if m != method || p != path {
-				offer(match(m, p, lenient), p)
-			}
-			if lower != p {
-				found := r.matchLower(m, lower, r.plan.Match)
-				if r.isOther(found) && m == method && p == path && yieldsCapitals(exact.Route(), found) {
-					visit(found, lenient, lower)
-				} else {
-					offer(found, lower)
-				}
-			}
-			if r.plan.HasMixedCaseGuards() {
-				offer(r.matchLower(m, lower, r.plan.MatchMixedCase), lower)
-			}
+		if p == path && from != stripped && s.exactRoute != nil && s.exactRoute.Entity == r.route.Entity {
+			r.Query.AssumeMatch(s.exact)
 		}
+		for _, m := range methods {
+			s.visitForms(Form{m, p}, lower, m == method && p == path, visit)
+		}
+		r.Query.AssumeMatch(nil)
 	}
 }
 
-// mayBeGuarded spares most readings their searches, which can run the patterns of open routes many times.
-func (r *reader) mayBeGuarded(path string) bool {
-	return r.spend(len(path)) && r.plan.MayGuardBeyond(r.route, path)
+// mayTake spares most readings their searches, which can run the patterns of open routes many times.
+func (r *reader) mayTake(kind plan.Claim, path string) bool {
+	return r.others.Have(kind) && r.spend(len(path)) && r.others.MayTake(kind, path)
+}
+
+// formSearch routes the lenient forms of one reading.
+type formSearch struct {
+	*reader
+
+	from origin
+	// exact is the match of the reading as it is, and exactRoute its route, or nil.
+	exact      *router.Match
+	exactRoute *plan.Route
+	// mayBeKept is set if a form may have a guarded keeper. That counts only if its literal path is longer than longest.
+	mayBeKept bool
+	longest   int
+}
+
+// letterCase says how a form is compared with the routes.
+type letterCase uint8
+
+const (
+	asItIs letterCase = iota
+	// lowered is for a form in lower case, and bothLowered for one that is compared with the routes of plan.Plan.MatchMixedCase.
+	lowered
+	bothLowered
+)
+
+// visitForms routes a form, unless it is the exact reading, and its lower case.
+func (s *formSearch) visitForms(f Form, lower string, isExact bool, visit func(claim)) {
+	lenient := &s.scratch.lenient
+	offer := func(found *plan.Route, path string, in letterCase, isYielded bool, floor int) (longest int) {
+		if found != nil && !isYielded && !lenient.Overrules(s.exact) {
+			found = nil
+		}
+		if s.isOther(found) {
+			visit(claim{route: found, match: lenient, path: path, kept: plan.EveryGuard})
+		}
+		return s.visitKeeper(Form{f.Method, path}, found, in, floor, visit)
+	}
+
+	longest := s.longest
+	if !isExact {
+		longest = offer(s.find(f.Method, f.Path, lenient, s.plan.Match), f.Path, asItIs, false, s.longest)
+	}
+	if lower != f.Path {
+		found := s.matchLower(f.Method, lower, lenient, s.plan.Match)
+		longest = offer(found, lower, lowered, isExact && s.isOther(found) && yieldsCapitals(s.exact.Route(), found), s.longest)
+	}
+	if s.plan.HasMixedCaseGuards() {
+		// The guarded routes alone do not show a longer one that is open.
+		offer(s.matchLower(f.Method, lower, lenient, s.plan.MatchMixedCase), lower, bothLowered, false, longest)
+	}
+}
+
+// find is reader.match for a form in its own case.
+func (s *formSearch) find(method, path string, m *router.Match, in matcher) *plan.Route {
+	found := s.match(method, path, m, in)
+	if s.from == stripped && s.hasGuards(found) {
+		return s.keepNamesWhole(found, method, path, m, in)
+	}
+	return found
+}
+
+// visitKeeper visits the keeper of a form, if its literal path is longer than floor. It returns the longest such length so far.
+// The form's winner is lenientRoute, whose match is scratch.lenient. If that is nil, it is the reading's own.
+func (s *formSearch) visitKeeper(f Form, lenientRoute *plan.Route, in letterCase, floor int, visit func(claim)) (longest int) {
+	winner := s.exactRoute
+	won := s.exact
+	if lenientRoute != nil {
+		winner = lenientRoute
+		won = &s.scratch.lenient
+	}
+	if !s.mayBeKept || winner == nil {
+		return floor
+	}
+	longest = max(floor, won.LiteralLength())
+	kept := s.leftBy(winner)
+	if kept == chain.KeepsNothing {
+		return longest
+	}
+
+	search := func(l *plan.Listener, q *router.Request, m *router.Match) (*plan.Route, bool) {
+		if in == bothLowered {
+			return s.plan.MatchMixedCaseKeeper(l, q, s.route.Workspace, won, m)
+		}
+		return s.plan.MatchKeeper(l, q, s.route.Workspace, won, m)
+	}
+	m := &s.scratch.keeper
+	var keeper *plan.Route
+	if in == asItIs {
+		keeper = s.find(f.Method, f.Path, m, search)
+	} else {
+		keeper = s.matchLower(f.Method, f.Path, m, search)
+	}
+	if keeper == nil || m.LiteralLength() <= longest {
+		return longest
+	}
+
+	if s.isOther(keeper) {
+		visit(claim{route: keeper, match: m, path: f.Path, kept: kept, winner: winner.Entity})
+	}
+	return m.LiteralLength()
+}
+
+// leftBy returns the guards of its keeper that decide if a route wins a form. The plugins of another route than the request's
+// excuse none, unless they decide on this request too.
+func (s *formSearch) leftBy(winner *plan.Route) chain.Kept {
+	if winner.Entity == s.route.Entity {
+		return s.route.LeftToKeeper()
+	}
+	for share := range winner.Shares {
+		if s.from != stripped && s.isOther(share) && s.hasBackend(share) {
+			return share.LeftToKeeper()
+		}
+	}
+	return chain.KeptByRoute(winner.Entity)
 }
 
 // yieldsCapitals reports whether the route of a path, if any, leaves its lower case to another. One without capitals has
@@ -108,7 +211,7 @@ func (r *reader) hasGuards(found *plan.Route) bool {
 		return false
 	}
 	for share := range found.Shares {
-		if share.GuardsBeyond(r.route) {
+		if share.GuardsBeyond(r.route, plan.EveryGuard) || r.lacksHTTPS(share) {
 			return true
 		}
 	}
@@ -116,8 +219,7 @@ func (r *reader) hasGuards(found *plan.Route) bool {
 }
 
 // matchLower is like match for another case of a path.
-func (r *reader) matchLower(method, lower string, in matcher) *plan.Route {
-	m := &r.scratch.lenient
+func (r *reader) matchLower(method, lower string, m *router.Match, in matcher) *plan.Route {
 	return r.keepNamesWhole(r.match(method, lower, m, in), method, lower, m, in)
 }
 
@@ -134,16 +236,20 @@ func (r *reader) keepNamesWhole(found *plan.Route, method, path string, m *route
 			break
 		}
 
-		// Capitals hide the last word of the match from the routes.
-		end = cut
-		for end > 0 && isLetterOrDigit(path[end-1]) {
-			end--
-		}
-		r.spend(len(path))
-		path = r.x.Text.Concat(path[:end], strings.Repeat("X", cut-end), path[cut:])
+		path, end = r.hideLastWord(path, cut)
 		found = r.match(method, path, m, in)
 	}
 	return found
+}
+
+// hideLastWord puts capitals, which no path in lower case matches, in place of the word that ends at cut. It also returns where that starts.
+func (r *reader) hideLastWord(path string, cut int) (hidden string, start int) {
+	start = cut
+	for start > 0 && isLetterOrDigit(path[start-1]) {
+		start--
+	}
+	r.spend(len(path))
+	return r.x.Text.Concat(path[:start], strings.Repeat("X", cut-start), path[cut:]), start
 }
 
 // endsName reports whether a backend could see the end of a name between a route's match and the rest of a path.
@@ -174,54 +280,4 @@ func (r *reader) lower(path string) string {
 		}
 	}
 	return path
-}
-
-// maxMethods is the most methods that a request may have, with its overrides.
-const maxMethods = 4
-
-// appendMethods appends the request's method, and those with which frameworks such as Rails and Symfony let a header
-// or the query replace it. It reports whether those are all.
-func appendMethods(methods []string, x *pdk.Exchange) ([]string, bool) {
-	q := &x.Request
-	methods = append(methods, q.Method)
-	for _, f := range q.Header.Fields() {
-		if isOverrideHeader(f.Name) {
-			methods = appendOverrides(methods, f.Value)
-		}
-	}
-	for arg, rest, ok := pdk.NextArg(q.RawQuery); ok; arg, rest, ok = pdk.NextArg(rest) {
-		if isOverrideArgument(&x.Text, arg.Name) {
-			methods = appendOverrides(methods, pdk.Unescape(&x.Text, arg.Value))
-		}
-	}
-	return methods, len(methods) <= maxMethods
-}
-
-func appendOverrides(methods []string, list string) []string {
-	for item := range strings.SplitSeq(list, ",") {
-		method := strings.ToUpper(strings.TrimSpace(item))
-		if method != "" && len(methods) <= maxMethods && !slices.Contains(methods, method) {
-			methods = append(methods, method)
-		}
-	}
-	return methods
-}
-
-// isOverrideHeader also takes underscores for hyphens, as CGI's variables do.
-func isOverrideHeader(name string) bool {
-	for _, known := range [...]string{"X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override"} {
-		if len(name) == len(known) && name[0]|0x20 == 'x' && pdk.EqualFold(pdk.Hyphenate(name), known) {
-			return true
-		}
-	}
-	return false
-}
-
-// isOverrideArgument reports whether an escaped name is "_method". PHP also reads ".method" as that, and skips leading spaces.
-func isOverrideArgument(t *pdk.Arena, escaped string) bool {
-	if len(escaped) < len("_method") {
-		return false
-	}
-	name := strings.TrimLeft(pdk.Unescape(t, escaped), " ")
-	return name == "_method" || name == ".method"
 }

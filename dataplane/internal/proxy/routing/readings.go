@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -9,12 +10,15 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
 	"github.com/sluice-gateway/sluice/shared/base/backtrack"
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/match/router"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // A reading is a method and a path as which a backend could read a request. For example, Tomcat reads "/api;x/admin"
 // as "/api/admin". If a guarded route to the same backend would take a reading, its guards decide too.
+// So do some of the keeper of a reading, or of the request as it was sent; see router.Table.MatchKeeper.
 
 // Reading is a reading that a guarded route takes.
 type Reading struct {
@@ -26,42 +30,93 @@ type Reading struct {
 	// Route has only the plugins that must decide.
 	Route    *plan.Route
 	Captures pdk.Captures
+
+	// kept says which those are.
+	kept chain.Kept
+	// winner is the route that has won the reading if Route is its keeper, and otherwise nil.
+	winner *entity.Route
 }
+
+// FollowsLogins reports whether the reading's guards judge the caller whom the logins of the request's own route name.
+func (r *Reading) FollowsLogins() bool { return r.kept == chain.KeepsLists }
 
 // Form is the method and the path of a reading.
 type Form struct{ Method, Path string }
 
 // Describe returns a clause for the reason of a refusal. Like the recorded path, it ends the path at a parameter.
 func (r *Reading) Describe(t *pdk.Arena) string {
-	path, _, _ := strings.Cut(r.Path, ";")
-	name := r.Route.Entity.Name
-	if name == "" {
-		name = r.Route.Entity.ID
+	request := r.quote(t)
+	name := nameOf(r.Route.Entity)
+	if r.winner != nil {
+		return t.Concat("the route ", name, " guards ", request, ", although it does not win it; to open that path, give the route ", nameOf(r.winner),
+			" the tag ", chain.AllowBypassTag)
 	}
-	request := requestlog.Quote(t, t.Concat(r.Method, " ", urlpath.Escape(path)))
 	return t.Concat("the backend could read the request as ", request, ", which the route ", name, " guards; to open this spelling, give it a route")
 }
+
+func (f Form) quote(t *pdk.Arena) string {
+	path, _, _ := strings.Cut(f.Path, ";")
+	return requestlog.Quote(t, t.Concat(f.Method, " ", urlpath.Escape(path)))
+}
+
+func nameOf(r *entity.Route) string { return cmp.Or(r.Name, r.ID) }
 
 // FindReadings adds to s.Readings for a request that Apply has prepared for route. It refuses a request that could
 // climb out of the path that the route puts before it, or whose readings it cannot all route.
 func (s *Search) FindReadings(current *plan.Plan, x *pdk.Exchange, route *plan.Route) {
-	service := route.Service
-	if service == nil {
+	if route.Service == nil {
 		return
 	}
 	byPlugin := s.forwarded != ""
 	s.forwarded = x.Upstream.Path
 
 	mayClimb := strings.Contains(s.forwarded, "..")
-	s.isGuarded = current.HasGuardsFor(service)
-	if (mayClimb || s.isGuarded) && strings.HasPrefix(x.Request.Path, "/") {
+	s.others.Find(current, route, s.Query.Host)
+	mayBeClaimed := s.others.Have(plan.AnyReading) && (byPlugin || !s.isUnclaimed(x, route))
+	if (mayClimb || mayBeClaimed) && strings.HasPrefix(x.Request.Path, "/") {
 		r := reader{Search: s, plan: current, x: x, route: route, byPlugin: byPlugin}
 		r.read(mayClimb)
 	}
 }
 
-// MayHaveReadings reports whether the request has readings, or could get some if a plugin changes its path.
-func (s *Search) MayHaveReadings() bool { return s.isGuarded }
+// isUnclaimed reports whether a request has one spelling, and the plan rules out that another route's guards concern it.
+// That is so for most requests.
+//
+//go:noinline
+func (s *Search) isUnclaimed(x *pdk.Exchange, route *plan.Route) bool {
+	path := x.Request.Path
+	if !isPlain(path) || s.others.MayTake(plan.AsSent, path) || (s.others.Have(plan.ByMethod) && hasOtherMethods(x)) {
+		return false
+	}
+	if s.forwarded == path {
+		return true
+	}
+
+	rest, isBelow := strings.CutPrefix(path, strings.TrimSuffix(x.MatchedPrefix, "/"))
+	isSimplyMoved := isBelow && (rest == "" || rest[0] == '/') && route.Chain.Rules == nil && !route.PathV1
+	if !isSimplyMoved {
+		return false
+	}
+	if !s.others.Have(plan.AsForwarded) {
+		return true
+	}
+	return isPlain(s.forwarded) && !s.others.MayTake(plan.AsForwarded, s.forwarded) && !s.others.MayTake(plan.AsForwarded, rest)
+}
+
+// isPlain reports whether a normalized path has no other reading, no capital and no final slash.
+func isPlain(path string) bool {
+	for _, c := range []byte(path) {
+		if c == ';' || c == '%' || c == '\\' || ('A' <= c && c <= 'Z') {
+			return false
+		}
+	}
+	return path == "/" || !strings.HasSuffix(path, "/")
+}
+
+// MayHaveReadings reports whether a request for a route has readings, or could get some if a plugin changes its path.
+func (s *Search) MayHaveReadings(route *plan.Route) bool {
+	return len(s.Readings) > 0 || (route.Chain.MayChangePath() && s.others.Have(plan.AnyReading))
+}
 
 // IsOutdated reports whether a plugin has changed the upstream path since FindReadings.
 func (s *Search) IsOutdated(x *pdk.Exchange) bool {
@@ -95,7 +150,7 @@ func (r *reader) read(mayClimb bool) {
 		respond.Fail(r.x.WithReason(reason), 400, "Invalid path")
 		return
 	}
-	if r.isGuarded && !r.x.Exited() {
+	if r.others.Have(plan.AnyReading) && !r.x.Exited() {
 		r.routeReadings()
 	}
 }
@@ -104,8 +159,8 @@ func (r *reader) refuseAmbiguous() {
 	respond.Fail(r.x.WithReason("the backend could read the path or the method in too many ways to check them all"), 400, "Ambiguous request")
 }
 
-// readerMatches are a reader's results: those of a reading, and of its lenient forms.
-type readerMatches struct{ exact, lenient router.Match }
+// readerMatches are a reader's results: those of a reading, of its lenient forms, and of their keepers.
+type readerMatches struct{ exact, lenient, keeper router.Match }
 
 func (r *reader) routeReadings() {
 	if r.scratch == nil {
@@ -120,7 +175,9 @@ func (r *reader) routeReadings() {
 		return
 	}
 	r.Query.IsReading = true
-	paths := r.appendPaths(make([]string, 0, 2))
+	r.Query.Own = r.route.Entity
+	var paths []string
+	paths, r.hasRoutedWhole = r.appendPaths(make([]string, 0, 2), r.hasRoutedWhole)
 	forwarded := r.appendForwarded(make([]string, 0, 2), paths)
 
 	for _, m := range methods {
@@ -137,34 +194,42 @@ func (r *reader) routeReadings() {
 	}
 
 	r.Query.IsReading = false
+	r.Query.Own = nil
 	r.Query.Method = sent.Method
 	r.Query.Path = sent.Path
 	r.scratch.exact.Reset()
 	r.scratch.lenient.Reset()
+	r.scratch.keeper.Reset()
+
+	rank := func(reading Reading) chain.Kept { return min(reading.kept, chain.KeepsAll) }
+	slices.SortStableFunc(r.Readings[r.Decided:], func(a, b Reading) int { return cmp.Compare(rank(b), rank(a)) }) // see FollowsLogins
 }
 
-// appendPaths appends the request's path, and the others that the backend could read.
-func (r *reader) appendPaths(paths []string) []string {
+// appendPaths appends the request's path, and the others that the backend could read. If hasWhole is set, it leaves out the
+// readings of the path as a whole. It reports whether the caller has those now.
+func (r *reader) appendPaths(paths []string, hasWhole bool) (_ []string, hasWholeNow bool) {
 	q := &r.x.Request
 	paths = append(paths, q.Path)
 
-	whole := q.Path
-	if r.isRaw {
-		whole = urlpath.NormalizeEscapes(q.RawPath)
-	}
-	if (r.removed == "" || r.isRewritten) && (r.isRaw || urlpath.HasReadings(whole)) {
-		paths = r.appendReadings(paths, "", whole)
-	}
-	if r.removed == "" || r.removed == q.Path {
-		return paths
+	// The backend does not see the removed prefix, so "/appadmin" without "/app" is the same as "/app/admin".
+	hasRest := r.removed != "" && r.removed != q.Path
+	cutsWord := hasRest && q.Path[len(r.removed)] != '/'
+	restStandsForWhole := hasRest && !cutsWord && !urlpath.HasReadings(r.removed) && !mayHaveParentSegment(q.Path)
+	needsWhole := r.removed == "" || r.isRewritten
+
+	switch {
+	case needsWhole && r.isRaw:
+		paths = r.appendReadings(paths, "", urlpath.NormalizeEscapes(q.RawPath))
+	case needsWhole && !hasWhole && !restStandsForWhole && urlpath.HasReadings(q.Path):
+		paths = r.appendReadings(paths, "", q.Path)
 	}
 
-	// The backend does not see the removed prefix, so "/appadmin" without "/app" is the same as "/app/admin".
-	seen := r.belowRemoved(q.Path)
-	if cutsWord := q.Path[len(r.removed)] != '/'; cutsWord || urlpath.HasReadings(seen) {
-		return r.appendReadings(paths, r.removed, seen)
+	if hasRest && (!hasWhole || !restStandsForWhole) {
+		if seen := r.belowRemoved(q.Path); cutsWord || urlpath.HasReadings(seen) {
+			paths = r.appendReadings(paths, r.removed, seen)
+		}
 	}
-	return paths
+	return paths, hasWhole || needsWhole || restStandsForWhole
 }
 
 func (r *reader) appendReadings(paths []string, prefix, seen string) []string {
@@ -239,13 +304,31 @@ func (r *reader) takes(m *router.Match, path string) bool {
 	return r.spendOnSearch() && matches
 }
 
-// add records the reading that has just been matched, if its route guards the request's backend.
-func (r *reader) add(found *plan.Route, m *router.Match, path string) {
-	for share := range found.Shares {
-		if share.GuardsBeyond(r.route) && r.spend(len(path)) && r.sharesBackend(share, m, path) {
-			r.record(share, m, path)
+// add records a claim on the reading that has just been matched, if its route guards the request's backend.
+func (r *reader) add(c claim) {
+	for share := range c.route.Shares {
+		needsHTTPS := c.winner == nil && r.lacksHTTPS(share)
+		keepsNoBackend := c.winner != nil && share.Service == nil
+		if keepsNoBackend || (!needsHTTPS && !share.GuardsBeyond(r.route, c.kept)) {
+			continue
 		}
+		if !r.spend(len(c.path)) || !r.sharesBackend(share, c.match, c.path) {
+			continue
+		}
+
+		if needsHTTPS {
+			t := &r.x.Text
+			request := Form{r.Query.Method, c.path}.quote(t)
+			requireHTTPS(r.x, share, t.Concat("the backend could read the request as ", request, " for the route ", nameOf(share.Entity), ": "))
+			return
+		}
+		r.record(share, c)
 	}
+}
+
+// lacksHTTPS reports whether a route would refuse the request for its protocol.
+func (r *reader) lacksHTTPS(other *plan.Route) bool {
+	return other.IsHTTPSOnly() && r.x.Request.ForwardedProto != "https"
 }
 
 // sharesBackend reports whether the request could get what a route protects at a path.
@@ -273,21 +356,27 @@ func (r *reader) upstreamPath(route *plan.Route, m *router.Match, path string) s
 	return UpstreamPath(&r.x.Text, route.Service.Base, path, m.Prefix, route.StripPath, route.PathV1)
 }
 
-// record adds the reading that has just been matched. A route decides once, on however many it takes.
-func (r *reader) record(guarded *plan.Route, m *router.Match, path string) {
-	form := Form{r.Query.Method, path}
-	i := slices.IndexFunc(r.Readings, func(old Reading) bool {
-		return old.Route.Entity == guarded.Entity && old.Route.Service == guarded.Service
-	})
-	if i < 0 {
+// record adds the reading that has just been matched, for one share of the claim's route. A route decides once, on however many it takes.
+func (r *reader) record(guarded *plan.Route, c claim) {
+	form := Form{r.Query.Method, c.path}
+	i := len(r.Readings) - 1
+	for i >= 0 && (r.Readings[i].Route.Entity != guarded.Entity || r.Readings[i].Route.Service != guarded.Service) {
+		i--
+	}
+	if i < 0 || (i < r.Decided && r.Readings[i].kept < c.kept) {
 		i = len(r.Readings)
-		r.Readings = append(r.Readings, Reading{Form: form, Route: guarded.OnlyGuards(r.route, r.byPlugin)})
+		r.Readings = append(r.Readings, Reading{Form: form})
 	}
 
 	reading := &r.Readings[i]
+	if reading.kept < c.kept {
+		reading.Route = guarded.OnlyGuards(r.route, c.kept, r.byPlugin)
+		reading.kept = c.kept
+		reading.winner = c.winner
+	}
 	reading.Forms = append(reading.Forms, form)
-	if form.Method == reading.Method && len(path) <= len(reading.Path) {
+	if form.Method == reading.Method && len(c.path) <= len(reading.Path) {
 		reading.Form = form
-		reading.Captures = pdk.Captures{Names: slices.Clone(m.Names), Values: slices.Clone(m.Values), Absent: m.Absent}
+		reading.Captures = pdk.Captures{Names: slices.Clone(c.match.Names), Values: slices.Clone(c.match.Values), Absent: c.match.Absent}
 	}
 }

@@ -39,10 +39,12 @@ type Search struct {
 	misdirected bool
 	// forwarded is the upstream path whose readings were found, or "".
 	forwarded string
-	// isGuarded is set if a guarded route may keep requests from the backend.
-	isGuarded bool
-	budget    budget
-	// lastReadings and lastClimbs are the last results of reader.readingsOf.
+	// others describes the guarded routes that may keep the request from its backend.
+	others plan.OtherGuards
+	budget budget
+	// hasRoutedWhole is set once the readings of all of the client's path have been routed.
+	hasRoutedWhole bool
+	// lastReadings and lastClimbs are the last results of urlpath.Readings.
 	lastReadings []string
 	lastClimbs   bool
 	// scratch is nil until a request has needed it.
@@ -54,13 +56,15 @@ func (s *Search) Reset() {
 	s.Conn = nil
 	s.Listener = nil
 	s.Query.Reset()
+	s.Query.OwnRuns = 0
 	s.Match.Reset()
 	s.IsOnlyPreflight = false
 	s.Readings = nil
 	s.Decided = 0
 	s.Refused = nil
 	s.forwarded = ""
-	s.isGuarded = false
+	s.others.Reset()
+	s.hasRoutedWhole = false
 	s.budget = budget{}
 	s.lastReadings = nil
 	s.misdirected = false
