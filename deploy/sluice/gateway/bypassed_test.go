@@ -149,12 +149,12 @@ func (g routingTrial) load(routes []generatedRoute, favorite string) {
 	g.mustWrite("POST", "/config", string(document))
 }
 
-// takers returns the names of the routes that get the requests for a route's own path.
-func (g routingTrial) takers(r generatedRoute) (names []string) {
+// outcomes returns what happens to the requests for a route's own path.
+func (g routingTrial) outcomes(r generatedRoute) (all []routingOutcome) {
 	for _, p := range r.probes() {
-		names = append(names, g.outcomeOf(p).route)
+		all = append(all, g.outcomeOf(p))
 	}
-	return names
+	return all
 }
 
 type routingOutcome struct {
@@ -178,8 +178,8 @@ func (g routingTrial) outcomeOf(p probe) routingOutcome {
 
 var bypassText = regexp.MustCompile(`route (r\d): requests for (\S+) (can )?reach [^"]*? takes precedence \(route (r\d)\)`)
 
-// try compares the warnings with the proxy's decisions, and returns their number.
-func (g routingTrial) try(routes []generatedRoute) int {
+// try compares the warnings with the proxy's decisions, and reports whether a route loses its path, with its guard or without.
+func (g routingTrial) try(routes []generatedRoute) (hasLoss bool) {
 	named := func(name string) generatedRoute {
 		return routes[slices.IndexFunc(routes, func(r generatedRoute) bool { return r.name == name })]
 	}
@@ -190,10 +190,13 @@ func (g routingTrial) try(routes []generatedRoute) int {
 		if !guarded.isGuarded || slices.ContainsFunc(warnings, func(w []string) bool { return w[1] == guarded.name }) {
 			continue
 		}
-		for _, name := range g.takers(guarded) {
-			if taker := named(name); taker.opens(guarded) && taker.path.depth < guarded.path.depth {
-				g.t.Fatalf("%s takes the path of %s without a warning: %+v", name, guarded.name, routes)
+		for _, o := range g.outcomes(guarded) {
+			taker := named(o.route)
+			isLost := taker.opens(guarded) && taker.path.depth < guarded.path.depth
+			if isLost && o.status != http.StatusUnauthorized {
+				g.t.Fatalf("%s takes the path of %s without its guard or a warning: %+v", taker.name, guarded.name, routes)
 			}
+			hasLoss = hasLoss || isLost
 		}
 	}
 
@@ -205,14 +208,14 @@ func (g routingTrial) try(routes []generatedRoute) int {
 		}
 		g.load(routes, favorite)
 		isBroader := taker.opens(guarded) && taker.path.depth <= guarded.path.depth
-		if !isBroader || w[2] != guarded.path.sample || !slices.Contains(g.takers(guarded), taker.name) {
+		if !isBroader || w[2] != guarded.path.sample || !slices.Contains(g.outcomes(guarded), routingOutcome{http.StatusOK, taker.name}) {
 			g.t.Fatalf("the warning %q is wrong: %+v", w[0], routes)
 		}
 	}
-	return len(warnings)
+	return hasLoss || len(warnings) > 0
 }
 
-// inEachFlavor runs a trial on generated routes. The trial reports whether they had a warning.
+// inEachFlavor runs a trial on generated routes. The trial reports whether they had a loss.
 func inEachFlavor(t *testing.T, trial func(routingTrial, []generatedRoute) bool) {
 	t.Helper()
 	backend := func() string {
@@ -232,7 +235,7 @@ func inEachFlavor(t *testing.T, trial func(routingTrial, []generatedRoute) bool)
 					warned++
 				}
 			}
-			t.Logf("%d of %d configurations have a warning", warned, rounds)
+			t.Logf("%d of %d configurations have a loss", warned, rounds)
 			if warned < rounds/10 || warned > rounds*9/10 {
 				t.Error("want both kinds")
 			}
@@ -242,7 +245,7 @@ func inEachFlavor(t *testing.T, trial func(routingTrial, []generatedRoute) bool)
 
 func TestLawBypassedGuardsAreThoseThatTheRouterBypasses(t *testing.T) {
 	testkit.Integration(t)
-	inEachFlavor(t, func(g routingTrial, routes []generatedRoute) bool { return g.try(routes) > 0 })
+	inEachFlavor(t, routingTrial.try)
 }
 
 func TestDefeatedProtectionsAreNamedEverywhere(t *testing.T) {
@@ -252,11 +255,11 @@ services:
 - name: app
   host: app.test
   routes:
-  - {name: admin, paths: [/admin], plugins: [{name: key-auth}]}
+  - {name: admin, paths: [/admin], plugins: [{name: key-auth}, {name: rate-limiting, config: {minute: 5}}]}
   - {name: site, paths: [/], hosts: [a.test], plugins: [{name: ip-restriction, config: {deny: [192.0.2.2]}}]}
 `
 	want := []string{
-		"route admin: requests for /admin reach its backend without key-auth, because a broader route takes precedence (route site)",
+		"route admin: requests for /admin reach its backend without rate-limiting, because a broader route takes precedence (route site)",
 		"ip-restriction on route site: it runs in place of a less specific config, and admits what that one denies by config.deny",
 	}
 
@@ -264,7 +267,7 @@ services:
 	file := g.document(entities)
 	_, parsed := runCommand(t, 0, "config", "parse", file)
 	wantTexts(t, parsed, want...)
-	wantTexts(t, checkDocument(t, 0, t.TempDir(), entities), "/admin reach its backend without key-auth", "admits what that one denies")
+	wantTexts(t, checkDocument(t, 0, t.TempDir(), entities), "/admin reach its backend without rate-limiting", "admits what that one denies")
 	for _, line := range []string{"diff " + file, "status"} {
 		for _, text := range want {
 			g.wantCommand(rootToken, line, 0, text)

@@ -6,10 +6,12 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/takeover"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 )
 
-// A route's plugins run only on the requests that it gets. This file finds the guards that a broader route lacks
-// when it takes those requests. The problem is the guarded route's, and the write of either route is warned.
+// This file finds the guards that do not run when a broader route takes a route's requests: the broader one lacks them, and
+// the proxy does not keep them; see chain.Kept. The problem is the guarded route's, and the write of either route is warned.
 
 // bypass is a guard that does not run on the requests of a loss.
 type bypass struct {
@@ -88,59 +90,83 @@ func (x *index) bypassOf(route *summary) bypass {
 		return bypass{}
 	}
 
+	var at place
+	var own guardSet
 	for _, loss := range x.takeovers.Losses(route.id) {
-		own := place{route.workspace, route.id, loss.Service}
-		broader := place{route.workspace, loss.To, loss.ToService}
-		if x.guardedPart(own) == x.guardedPart(broader) || x.entities[ref{kindRoutes, loss.To}].mayBypass {
+		if next := (place{route.workspace, route.id, loss.Service}); next != at {
+			at = next
+			own = x.guardsAt(at)
+		}
+
+		winner := x.entities[ref{kindRoutes, loss.To}]
+		to := place{route.workspace, loss.To, loss.ToService}
+		if len(own) == 0 || winner.mayBypass || x.guardedPart(at) == x.guardedPart(to) {
 			continue
 		}
-		b := missingGuard(loss, x.guardsAt(own), x.guardsAt(broader))
-		if b.guard != nil {
-			return b
+		broader := x.guardsAt(to)
+		isInternalEntrance := broader.isPrivate() && !own.isPrivate()
+		if isInternalEntrance || broader.endsAllRequests() {
+			continue
+		}
+
+		deciding := broader
+		if keeper := (place{route.workspace, loss.Keeper, loss.KeeperService}); keeper == at {
+			deciding = broader.withKept(&winner.match.Route, own)
+		} else if loss.Keeper != "" {
+			deciding = broader.withKept(&winner.match.Route, x.guardsAt(keeper))
+		}
+		if s := missingGuard(loss, own, deciding); s != nil {
+			return bypass{loss, s, deciding.has(s.name)}
 		}
 	}
 	return bypass{}
 }
 
 // guardSet is the guards without an owner that run at a place.
-type guardSet []*summary
+type guardSet []chain.Step[*summary]
 
-func (x *index) guardsAt(at place) (set guardSet) {
+func (x *index) guardsAt(at place) guardSet {
+	var configs []*chain.Config[*summary]
 	for s := range x.pluginsAt(at, guardsOn, "") {
-		i := set.indexOf(s.name)
-		switch {
-		case i < 0:
+		configs = append(configs, s.config)
+	}
+	return chain.Select(x.chainPlace(at), configs)
+}
+
+// withKept adds to the guards of a winner those of its keeper that the proxy runs too.
+func (set guardSet) withKept(winner *entity.Route, keepers guardSet) guardSet {
+	kept := min(chain.KeptByRoute(winner), chain.KeptByPlugins(set))
+	for _, s := range keepers {
+		if s.Base.IsGuard && kept.Includes(s.Plugin) {
 			set = append(set, s)
-		case s.guard.precedence > set[i].guard.precedence:
-			set[i] = s
 		}
 	}
 	return set
 }
 
-func (set guardSet) indexOf(name string) int {
-	return slices.IndexFunc(set, func(s *summary) bool { return s.name == name })
+func (set guardSet) contains(matches func(*summary) bool) bool {
+	return slices.ContainsFunc(set, func(step chain.Step[*summary]) bool { return matches(step.Base.Value) })
+}
+
+func (set guardSet) has(name string) bool {
+	return set.contains(func(s *summary) bool { return s.name == name })
 }
 
 // endsAllRequests reports whether no request reaches the backend.
 func (set guardSet) endsAllRequests() bool {
-	return slices.ContainsFunc(set, func(s *summary) bool { return (s.guard.endsRequests || s.guard.redirects) && s.guard.filter == 0 })
+	return set.contains(func(s *summary) bool { return (s.guard.endsRequests || s.guard.redirects) && s.guard.filter == 0 })
 }
 
 // isPrivate reports whether only the clients at listed addresses pass.
 func (set guardSet) isPrivate() bool {
-	return slices.ContainsFunc(set, func(s *summary) bool { return s.denials != nil && s.denials.allowsAddresses && s.guard.filter == 0 })
+	return set.contains(func(s *summary) bool { return s.denials != nil && s.denials.allowsAddresses && s.guard.filter == 0 })
 }
 
-// missingGuard returns the bypass of the earliest plugin that refuses requests in own, and has no equal in broader.
-func missingGuard(loss takeover.Loss, own, broader guardSet) (b bypass) {
-	isInternalEntrance := broader.isPrivate() && !own.isPrivate()
-	if isInternalEntrance || broader.endsAllRequests() {
-		return b
-	}
-
-	for _, s := range own {
+// missingGuard returns the earliest plugin that refuses requests in own, and has no equal among those that decide, or nil.
+func missingGuard(loss takeover.Loss, own, deciding guardSet) *summary {
+	for _, step := range own {
 		// A limit, a validator or a fixed response is often meant for only some methods or hosts.
+		s := step.Base.Value
 		controlsAccess := s.guard.job == loginJob || s.guard.authorizes
 		if !s.guard.refuses || (loss.Gap != takeover.NoGap && !controlsAccess) {
 			continue
@@ -148,14 +174,14 @@ func missingGuard(loss takeover.Loss, own, broader guardSet) (b bypass) {
 
 		// Another plugin that runs on both routes is an addition to s, and no alternative.
 		isEqual := func(other *summary) bool {
-			isAlternative := other.guard.refuses && other.guard.job == s.guard.job && own.indexOf(other.name) < 0
+			isAlternative := other.guard.refuses && other.guard.job == s.guard.job && !own.has(other.name)
 			return (isAlternative || other.name == s.name) && other.guard.standsInFor(s.guard)
 		}
-		if !slices.ContainsFunc(broader, isEqual) && (b.guard == nil || s.config.Plugin.Priority > b.guard.config.Plugin.Priority) {
-			b = bypass{loss, s, broader.indexOf(s.name) >= 0}
+		if !deciding.contains(isEqual) {
+			return s
 		}
 	}
-	return b
+	return nil
 }
 
 // standsInFor reports whether a config guards as well as another one with the same job. Two configs of a login or a

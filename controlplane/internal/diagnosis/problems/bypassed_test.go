@@ -30,67 +30,105 @@ func TestWhichRoutesBypassAGuard(t *testing.T) {
 	c := newChecker(t)
 	put(t, c, testServices...)
 
+	// Each outcome lists the guards that are reported. The proxy enforces the login of a route that keeps its path.
+	var (
+		lost  = []string{"key-auth", "rate-limiting"}
+		kept  = []string{"rate-limiting"}
+		gap   = []string{"key-auth"}
+		sound []string
+	)
 	const admin, root, site = `"paths":["/admin"]`, `"paths":["/"]`, `"paths":["/"],"hosts":["h"]`
 	for _, row := range []struct {
 		guarded, open string
-		want          bool
+		want          []string
 	}{
-		{admin, site, true},
-		{admin, `"paths":["~/.*"]`, true},
-		{admin, `"hosts":["h"]`, true},
-		{admin, `"paths":["/"],"methods":["GET"]`, true},
-		{admin, `"paths":["/"],"headers":{"x":["1"]}`, true},
-		{admin, `"paths":["/"],"snis":["h"]`, true},
-		{admin, `"paths":["~/admin"]`, true},
-		{admin, `"paths":["~/[^/]+$"]`, true},
-		{admin, `"paths":["~/(?!static)"]`, true},
-		{admin, `"expression":"http.path ^= \"/\""`, true},
-		{`"paths":["~/admin/.*"]`, `"paths":["~/.*"]`, true},
-		{`"paths":["~/users/\\d+$"]`, `"paths":["~/users/[^/]+$"],"regex_priority":1`, true},
-		{`"paths":["/items"],"methods":["POST"]`, `"paths":["/items"],"hosts":["h"]`, true},
-		{`"paths":["/admin"],"hosts":["*.example.com"]`, `"paths":["/"],"hosts":["www.example.com"]`, true},
-		{admin + `,"methods":["GET","POST"]`, root, true},
-		{admin + `,"methods":["GET"]`, `"paths":["~/.*"]`, true},
-		{admin + `,"hosts":["h"]`, root, true},
-		{admin + `,"hosts":["h"],"methods":["POST"]`, root, true},
+		{admin, site, kept},
+		{admin, `"paths":["~/.*"]`, kept},
+		{admin, `"hosts":["h"]`, kept},
+		{admin, `"paths":["/"],"methods":["GET"]`, kept},
+		{admin, `"paths":["/"],"headers":{"x":["1"]}`, kept},
+		{admin, `"paths":["/"],"snis":["h"]`, kept},
+		{admin, `"paths":["~/admin"]`, lost},
+		{admin, `"paths":["~/[^/]+$"]`, kept},
+		{admin, `"paths":["~/(?!static)"]`, kept},
+		{admin, `"expression":"http.path ^= \"/\""`, lost},
+		{`"paths":["~/admin/.*"]`, `"paths":["~/.*"]`, kept},
+		{`"paths":["~/users/\\d+$"]`, `"paths":["~/users/[^/]+$"],"regex_priority":1`, lost},
+		{`"paths":["/items"],"methods":["POST"]`, `"paths":["/items"],"hosts":["h"]`, lost},
+		{`"paths":["/admin"],"hosts":["*.example.com"]`, `"paths":["/"],"hosts":["www.example.com"]`, kept},
+		{admin + `,"headers":{"x":["~*^v\\d$"]}`, site + `,"methods":["GET"]`, kept},
+		{admin + `,"hosts":["h:8443"]`, `"paths":["~/.*"],"hosts":["H."]`, kept},
+		{`"paths":["/admin","~/[^/]+/keys$"]`, site, lost},
+		{`"expression":"http.path ^= \"/admin\"","fallback":true`, root, lost},
+		{admin + `,"methods":["GET","POST"]`, root, gap},
+		{admin + `,"methods":["GET"]`, `"paths":["~/.*"]`, gap},
+		{admin + `,"hosts":["h"]`, root, gap},
+		{admin + `,"hosts":["h"],"methods":["POST"]`, root, gap},
 
-		{admin, root, false},
-		{admin + `,"methods":["POST","PUT"]`, root, false},
-		{admin + `,"methods":["GET","POST","PUT","PATCH","DELETE"]`, root, false},
-		{admin + `,"methods":["GET","POST"]`, root + `,"methods":["GET"]`, false},
-		{admin + `,"methods":["GET"]`, admin, false},
-		{admin + `,"methods":["OPTIONS"],"hosts":["h"]`, root, false},
-		{admin + `,"hosts":["h"]`, admin, false},
-		{admin + `,"hosts":["g"]`, site, false},
-		{admin + `,"headers":{"authorization":["~*."]}`, root, false},
-		{site, root, false},
-		{`"paths":["/admin/"]`, admin, false},
-		{`"paths":["/admin/"]`, root, false},
-		{`"paths":["~/users$"],"methods":["GET"]`, root, false},
-		{admin, `"paths":["/admin/health"],"hosts":["h"]`, false},
-		{admin, `"paths":["/admin"],"hosts":["internal"]`, false},
-		{admin, `"paths":["/admin"],"methods":["GET"]`, false},
-		{admin, `"paths":["~/admin$"]`, false},
-		{admin, `"paths":["/"],"methods":["OPTIONS"]`, false},
-		{admin, `"paths":["~/.*\\.css$"]`, false},
-		{admin, `"paths":["~/(?!admin)"]`, false},
-		{admin, `"expression":"http.path ^= \"/\"","fallback":true`, false},
-		{admin, `"expression":"(http.path == \"/admin\" || http.path ^= \"/admin/\") && http.method == \"GET\""`, false},
-		{admin, site + `,"listeners":["partners"]`, false},
-		{admin, site + `,"ws_id":"team"`, false},
-		{admin, site + `,"filters":{"redirect":{"scheme":"https"}}`, false},
-		{admin, site + `,"tags":["allow-bypassed_guard"]`, false},
-		{admin + `,"tags":["allow-bypassed_guard"]`, site, false},
-		{admin + `,"protocols":["https"]`, site + `,"protocols":["http"]`, false},
-		{admin + `,"hosts":["g"]`, `"paths":["~/.*"],"hosts":["h"]`, false},
-		{`"paths":["/admin","~/admin"]`, `"paths":["/"],"hosts":["h"],"protocols":["tcp"]`, false},
-		{`"paths":["/docs/"]`, `"paths":["~/docs/?$"]`, false},
-		{`"paths":["~/admin/.*"],"regex_priority":1`, `"paths":["~/.*"]`, false},
-		{`"paths":["~/users/[^/]+$"]`, `"paths":["~/users/me$"]`, false},
+		{admin, root, sound},
+		{admin, `"paths":["/","~/("],"hosts":["h"]`, sound},
+		{admin + `,"methods":["POST","PUT"]`, root, sound},
+		{admin + `,"methods":["GET","POST","PUT","PATCH","DELETE"]`, root, sound},
+		{admin + `,"methods":["GET","POST"]`, root + `,"methods":["GET"]`, sound},
+		{admin + `,"methods":["GET"]`, admin, sound},
+		{admin + `,"methods":["OPTIONS"],"hosts":["h"]`, root, sound},
+		{admin + `,"hosts":["h"]`, admin, sound},
+		{admin + `,"hosts":["g"]`, site, sound},
+		{admin + `,"headers":{"authorization":["~*."]}`, root, sound},
+		{site, root, sound},
+		{`"paths":["/admin/"]`, admin, sound},
+		{`"paths":["/admin/"]`, root, sound},
+		{`"paths":["~/users$"],"methods":["GET"]`, root, sound},
+		{admin, `"paths":["/admin/health"],"hosts":["h"]`, sound},
+		{admin, `"paths":["/admin"],"hosts":["internal"]`, sound},
+		{admin, `"paths":["/admin"],"methods":["GET"]`, sound},
+		{admin, `"paths":["~/admin$"]`, sound},
+		{admin, `"paths":["/"],"methods":["OPTIONS"]`, sound},
+		{admin, `"paths":["~/.*\\.css$"]`, sound},
+		{admin, `"paths":["~/(?!admin)"]`, sound},
+		{admin, `"expression":"http.path ^= \"/\"","fallback":true`, sound},
+		{admin, `"expression":"(http.path == \"/admin\" || http.path ^= \"/admin/\") && http.method == \"GET\""`, sound},
+		{admin, site + `,"listeners":["partners"]`, sound},
+		{admin, site + `,"ws_id":"team"`, sound},
+		{admin, site + `,"filters":{"redirect":{"scheme":"https"}}`, sound},
+		{admin, site + `,"tags":["allow-bypassed_guard"]`, sound},
+		{admin + `,"tags":["allow-bypassed_guard"]`, site, sound},
+		{admin + `,"protocols":["https"]`, site + `,"protocols":["http"]`, sound},
+		{admin + `,"hosts":["g"]`, `"paths":["~/.*"],"hosts":["h"]`, sound},
+		{`"paths":["/admin","~/admin"]`, `"paths":["/"],"hosts":["h"],"protocols":["tcp"]`, sound},
+		{`"paths":["/docs/"]`, `"paths":["~/docs/?$"]`, sound},
+		{`"paths":["~/admin/.*"],"regex_priority":1`, `"paths":["~/.*"]`, sound},
+		{`"paths":["~/users/[^/]+$"]`, `"paths":["~/users/me$"]`, sound},
 	} {
-		found := drafted(t, c, []string{routeTo("a", "app", row.guarded), routeTo("b", "app", row.open), pluginOn("a", `"name":"key-auth"`)})
-		if got := idsWith(found, "bypassed_guard"); slices.Equal(got, []string{"a"}) != row.want {
-			t.Errorf("guarded %s, open %s: got the problem for %v, want one: %t", row.guarded, row.open, got, row.want)
+		for _, guard := range lost {
+			plugin := pluginOn("a", fmt.Sprintf(`"name":%q`, guard))
+			got := idsWith(drafted(t, c, []string{routeTo("a", "app", row.guarded), routeTo("b", "app", row.open), plugin}), "bypassed_guard")
+			if slices.Equal(got, []string{"a"}) != slices.Contains(row.want, guard) {
+				t.Errorf("%s on %s, open %s: got the problem for %v, want it for %v", guard, row.guarded, row.open, got, row.want)
+			}
+		}
+	}
+}
+
+// The route with the longest path keeps it. That need not be the guarded one, nor the same for all methods.
+func TestAnotherRouteMayKeepThePath(t *testing.T) {
+	t.Parallel()
+	c := newChecker(t)
+	put(t, c, testServices...)
+	put(t, c, routeTo("a", "app", `"paths":["/admin"]`), pluginOn("a", `"name":"key-auth"`), routeTo("b", "app", `"paths":["~/.*"],"hosts":["h"]`))
+
+	for _, row := range []struct {
+		service, plugin string
+		want            bool
+	}{
+		{"same", "key-auth", false},
+		{"same", "basic-auth", false},
+		{"same", "cors", true},
+		{"other", "key-auth", true},
+	} {
+		keeper := []string{routeTo("c", row.service, `"paths":["/admin"],"methods":["POST"]`), pluginOn("c", fmt.Sprintf(`"name":%q`, row.plugin))}
+		if got := idsWith(drafted(t, c, keeper), "bypassed_guard"); slices.Contains(got, "a") != row.want {
+			t.Errorf("%+v: got the problem for %v", row, got)
 		}
 	}
 }
@@ -100,56 +138,65 @@ func TestWhichGuardsAreBypassed(t *testing.T) {
 	c := newChecker(t)
 	put(t, c, testServices...)
 
+	// Each outcome lists the winners that are reported. The proxy enforces no guard against an expression.
+	const pattern, expression = `"paths":["~/.*"]`, `"expression":"http.path ^= \"/\""`
+	var (
+		lost  = []string{pattern, expression}
+		kept  = []string{expression}
+		sound []string
+	)
 	const key, admins = `"name":"key-auth"`, `"name":"acl","config":{"allow":["admins"]}`
 	const internal = `"name":"ip-restriction","config":{"allow":["10.0.0.0/8"]}`
 	for _, row := range []struct {
 		guard, service, other string
-		want                  bool
+		want                  []string
 	}{
-		{key, "same", "", true},
-		{key, "app", `"name":"basic-auth","config":{"anonymous":"guest"}`, true},
-		{key, "app", `"name":"session"`, true},
-		{key, "app", `"name":"rate-limiting"`, true},
-		{key, "app", `"name":"redirect","condition":"http.method == \"GET\""`, true},
-		{key, "app", `"name":"ip-restriction","config":{"deny":["192.0.2.1"]}`, true},
-		{key, "app", `"name":"ip-restriction","config":{"allow":["0.0.0.0/0"]}`, true},
-		{key, "app", `"name":"geo-restriction","config":{"allow":["DE"]}`, true},
-		{internal, "app", `"name":"ip-restriction","config":{"allow":["192.0.2.0/24"]}`, true},
-		{admins, "app", key, true},
-		{key, "app", key + `,"enabled":false`, true},
-		{key, "app", key + `,"config":{"anonymous":"guest"}`, true},
-		{key, "app", key + `,"condition":"http.method == \"POST\""`, true},
-		{admins, "app", `"name":"acl","config":{"allow":["users"]}`, true},
-		{`"name":"request-termination"`, "app", "", true},
-		{`"name":"request-termination","config":{"status_code":400}`, "app", "", true},
-		{`"name":"rate-limiting"`, "app", "", true},
-		{`"name":"standard-webhooks"`, "app", "", true},
+		{key, "same", "", kept},
+		{key, "app", `"name":"basic-auth","config":{"anonymous":"guest"}`, lost},
+		{key, "app", `"name":"session"`, kept},
+		{key, "app", `"name":"rate-limiting"`, kept},
+		{key, "app", `"name":"redirect","condition":"http.method == \"GET\""`, kept},
+		{key, "app", `"name":"ip-restriction","config":{"deny":["192.0.2.1"]}`, kept},
+		{key, "app", `"name":"ip-restriction","config":{"allow":["0.0.0.0/0"]}`, kept},
+		{key, "app", `"name":"geo-restriction","config":{"allow":["DE"]}`, kept},
+		{internal, "app", `"name":"ip-restriction","config":{"allow":["192.0.2.0/24"]}`, lost},
+		{admins, "app", key, kept},
+		{key, "app", key + `,"enabled":false`, kept},
+		{key, "app", key + `,"config":{"anonymous":"guest"}`, lost},
+		{key, "app", key + `,"condition":"http.method == \"POST\""`, lost},
+		{admins, "app", `"name":"acl","config":{"allow":["users"]}`, kept},
+		{`"name":"request-termination"`, "app", "", kept},
+		{`"name":"request-termination","config":{"status_code":400}`, "app", "", kept},
+		{`"name":"rate-limiting"`, "app", "", lost},
+		{`"name":"standard-webhooks"`, "app", "", lost},
 
-		{key, "app", `"name":"basic-auth"`, false},
-		{key, "app", `"name":"redirect"`, false},
-		{key, "app", internal, false},
-		{`"name":"rate-limiting"`, "app", `"name":"rate-limiting-advanced"`, false},
-		{`"name":"request-validator"`, "app", `"name":"oas-validation"`, false},
-		{`"name":"redirect"`, "app", "", false},
-		{`"name":"request-termination","config":{"status_code":399}`, "app", "", false},
-		{key, "other", "", false},
-		{key, "sub", "", false},
-		{key, "off", "", false},
-		{key, "app", key + `,"config":{"hide_credentials":true}`, false},
-		{key, "app", `"name":"request-termination"`, false},
-		{key + `,"enabled":false`, "app", "", false},
-		{admins, "app", admins, false},
-		{admins + `,"log_only":true`, "app", "", false},
-		{`"name":"cors"`, "app", "", false},
-		{`"name":"session"`, "app", "", false},
-		{`"name":"request-transformer"`, "app", "", false},
+		{key, "app", `"name":"basic-auth"`, sound},
+		{key, "app", `"name":"redirect"`, sound},
+		{key, "app", internal, sound},
+		{`"name":"rate-limiting"`, "app", `"name":"rate-limiting-advanced"`, sound},
+		{`"name":"request-validator"`, "app", `"name":"oas-validation"`, sound},
+		{`"name":"redirect"`, "app", "", sound},
+		{`"name":"request-termination","config":{"status_code":399}`, "app", "", sound},
+		{key, "other", "", sound},
+		{key, "sub", "", sound},
+		{key, "off", "", sound},
+		{key, "app", key + `,"config":{"hide_credentials":true}`, sound},
+		{key, "app", `"name":"request-termination"`, sound},
+		{key + `,"enabled":false`, "app", "", sound},
+		{admins, "app", admins, sound},
+		{admins + `,"log_only":true`, "app", "", sound},
+		{`"name":"cors"`, "app", "", sound},
+		{`"name":"session"`, "app", "", sound},
+		{`"name":"request-transformer"`, "app", "", sound},
 	} {
-		entities := []string{routeTo("a", "app", `"paths":["/admin"]`), routeTo("b", row.service, `"paths":["~/.*"]`), pluginOn("a", row.guard)}
-		if row.other != "" {
-			entities = append(entities, pluginOn("b", row.other))
-		}
-		if got := idsWith(drafted(t, c, entities), "bypassed_guard"); slices.Equal(got, []string{"a"}) != row.want {
-			t.Errorf("%+v: got the problem for %v", row, got)
+		for _, winner := range lost {
+			entities := []string{routeTo("a", "app", `"paths":["/admin"]`), routeTo("b", row.service, winner), pluginOn("a", row.guard)}
+			if row.other != "" {
+				entities = append(entities, pluginOn("b", row.other))
+			}
+			if got := idsWith(drafted(t, c, entities), "bypassed_guard"); slices.Equal(got, []string{"a"}) != slices.Contains(row.want, winner) {
+				t.Errorf("%+v with the winner %s: got the problem for %v", row, winner, got)
+			}
 		}
 	}
 }
@@ -184,7 +231,7 @@ func TestTheLastWriteOfABypassIsWarned(t *testing.T) {
 		testServices[0], testServices[1], routeTo("a", "app", `"paths":["/admin"]`), `routes b {"paths":["~/.*"]}`,
 		`route_backends b1 {"route":{"id":"b"},"service":{"id":"same"}}`,
 	}
-	for _, guard := range []string{pluginOn("a", `"name":"key-auth"`), `plugins p {"name":"key-auth","service":{"id":"app"}}`} {
+	for _, guard := range []string{pluginOn("a", `"name":"rate-limiting"`), `plugins p {"name":"rate-limiting","service":{"id":"app"}}`} {
 		all := append(slices.Clone(entities), guard)
 		for i, last := range all {
 			c := newChecker(t)
@@ -224,7 +271,7 @@ func TestLawBypassesDoNotDependOnTheOrderOfWrites(t *testing.T) {
 		service := pick("app", "app", "same", "other")
 		paths := pick(`"/"`, `"~/.*"`, `"/a"`, `"/a/b"`, `"/a/"`, `"~/a/\\d+"`, `"/c","/a"`)
 		route := routeTo(id, service, `"paths":[`+paths+"]"+pick("", "", `,"hosts":["h"]`, `,"hosts":["g"]`)+pick("", "", `,"methods":["GET"]`))
-		change := pick(route, route, route, pluginOn(id, `"name":"key-auth","enabled":`+pick("true", "false")),
+		change := pick(route, route, route, pluginOn(id, `"name":`+pick(`"key-auth"`, `"rate-limiting"`)+`,"enabled":`+pick("true", "false")),
 			fmt.Sprintf(`services %s {"host":"app","port":%s,"enabled":%s}`, service, pick("80", "80", "81"), pick("true", "true", "true", "false")),
 			fmt.Sprintf(`route_backends b%d {"route":{"id":%q},"service":{"id":%q}}`, random.IntN(2), id, service))
 

@@ -152,7 +152,7 @@ var checks = map[check]struct {
 	bypassedGuard: {
 		advice, Warning, "Guard bypassed",
 		"A guarded route that [loses its own path](../traffic/routing.md#bypassed-guards) to a broader route to the same backend without that guard, " +
-			"also for only some methods or hosts.",
+			"where the proxy does not enforce it. For example, that is a limit, a validator, or a login that covers only some methods or hosts.",
 		"Or add the plugin to the broader route. If this is intended, tag either route allow-bypassed_guard.",
 	},
 	replacedDenial: {
