@@ -58,7 +58,7 @@ func (t *Table) judge(own *entry) {
 			c.cutoff = new(*other)
 			break
 		}
-		isRival := t.compare(own.path, other.path, &c)
+		isRival := t.compare(own.path, other.path, &c, len(c.losses) == 0) // keepers hardly depend on the rival
 		if isRival && !isKnown {
 			rivals = append(rivals, other.path.route)
 		}
@@ -74,8 +74,9 @@ func (t *Table) judge(own *entry) {
 	}
 }
 
-// compare reports whether other is a rival of own, and adds the outcome to c.
-func (t *Table) compare(own, other *path, c *contest) (isRival bool) {
+// compare reports whether other is a rival of own, and adds the outcome to c. It stops at the first lost request,
+// unless it triesAll: other methods and hosts can have other keepers.
+func (t *Table) compare(own, other *path, c *contest, triesAll bool) (isRival bool) {
 	isTwin := own.Rank == other.Rank && own.text == other.text
 	if isTwin || own.route == other.route || !other.MatchesPath(own.sample) || other.compare(own) < 0 || !other.route.reaches(own.route) {
 		return false
@@ -99,8 +100,12 @@ func (t *Table) compare(own, other *path, c *contest) (isRival bool) {
 
 		isRival = true
 		c.requests = append(c.requests, q)
-		if isLost {
-			c.add(l)
+		if !isLost {
+			continue
+		}
+		c.add(l)
+		if !triesAll || l.keeper == nil {
+			break
 		}
 	}
 	return isRival
@@ -108,7 +113,7 @@ func (t *Table) compare(own, other *path, c *contest) (isRival bool) {
 
 // winner returns the path that the router chooses for a request, or nil.
 func (t *Table) winner(at scope, q request, m *router.Match) *path {
-	if !t.routers[at].Match(q.forRouter(), m) {
+	if !q.ask(func(r *router.Request) bool { return t.routers[at].Match(r, m) }) {
 		return nil
 	}
 	return t.pathOf(m)
@@ -117,7 +122,8 @@ func (t *Table) winner(at scope, q request, m *router.Match) *path {
 // keeper returns the keeper of a winner, or nil.
 func (t *Table) keeper(at scope, q request, winner *router.Match) *path {
 	var m router.Match
-	if !t.routers[at].MatchKeeper(q.forRouter(), winner, func(uint32) bool { return true }, &m) {
+	anyRoute := func(uint32) bool { return true }
+	if !q.ask(func(r *router.Request) bool { return t.routers[at].MatchKeeper(r, winner, anyRoute, &m) }) {
 		return nil
 	}
 	return t.pathOf(&m)
@@ -171,11 +177,12 @@ func (l Loss) between(own, to Backend) Loss {
 }
 
 // markAffected adds the paths whose result can change if e comes or goes.
-func (t *Table) markAffected(e *entry, stale map[*path]entry) {
+func (t *Table) markAffected(e *entry, stale map[*path]*entry) {
 	entries := t.entries[e.path.scope]
 	for i := range entries {
-		if own := &entries[i]; e.mayMatch(own) && t.affects(e, own) {
-			stale[own.path] = *own
+		own := &entries[i]
+		if e.mayMatch(own) && stale[own.path] == nil && t.affects(e, own) {
+			stale[own.path] = new(*own)
 		}
 	}
 }
@@ -198,7 +205,7 @@ func (t *Table) affects(e, own *entry) bool {
 	}
 
 	isPastCutoff := last != nil && last.cutoff != nil && compareEntries(*e, *last.cutoff) > 0
-	return !isPastCutoff && e.backends&own.backends != 0 && t.compare(own.path, e.path, &contest{})
+	return !isPastCutoff && e.backends&own.backends != 0 && t.compare(own.path, e.path, &contest{}, false)
 }
 
 // mayKeep is false if p is certainly not the keeper of a request that own matches. No shorter path is, unless own is an expression.

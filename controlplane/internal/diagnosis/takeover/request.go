@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/match/router"
@@ -33,9 +34,16 @@ var (
 	unnamed   = []string{""}
 )
 
-func (q request) forRouter() *router.Request {
+// routerRequests saves an allocation for each question, of which a catch-all route causes a few for every other route.
+var routerRequests = sync.Pool{New: func() any { return new(router.Request) }}
+
+// ask returns the result of a question to the router about q.
+func (q request) ask(question func(*router.Request) bool) bool {
+	r := routerRequests.Get().(*router.Request)
+	defer routerRequests.Put(r)
+
 	name, port := expression.NormalizeHost(nil, strings.ToLower(q.host))
-	return &router.Request{
+	*r = router.Request{
 		Protocol:   q.scheme,
 		SNI:        q.sni,
 		Method:     q.method,
@@ -46,9 +54,10 @@ func (q request) forRouter() *router.Request {
 		Path:       q.path,
 		Header:     q.header,
 	}
+	return question(r)
 }
 
-func (p *path) matches(q request) bool { return p.MatchesPath(q.path) && p.Matches(q.forRouter()) }
+func (p *path) matches(q request) bool { return p.MatchesPath(q.path) && q.ask(p.Matches) }
 
 // sharedRequests yields requests for the sample of own that both paths match. It leaves out OPTIONS, because a
 // route for preflight requests is meant to take them from guarded routes.

@@ -135,7 +135,7 @@ func (t *Table) Update(changed map[string]Served) {
 		delete(t.contests, e.path)
 	}
 
-	stale := map[*path]entry{}
+	stale := map[*path]*entry{}
 	for _, e := range slices.Concat(removed, added) {
 		t.markAffected(&e, stale)
 	}
@@ -143,10 +143,10 @@ func (t *Table) Update(changed map[string]Served) {
 		at := e.path.scope
 		i, _ := slices.BinarySearchFunc(t.entries[at], e, compareEntries)
 		t.entries[at] = slices.Insert(t.entries[at], i, e)
-		stale[e.path] = e
+		stale[e.path] = &e
 	}
 	for _, e := range stale {
-		t.judge(&e)
+		t.judge(e)
 	}
 }
 
