@@ -40,13 +40,24 @@ type generatedRoute struct {
 	path                                routePath
 	regexPriority, createdAt            int
 	isGuarded, isExpression             bool
+	// guard is its plugin if it isGuarded.
+	guard schema.Object
 	// addedMethods are those that a repair adds.
 	addedMethods []string
 }
 
 type probe struct{ host, method, header, path string }
 
+// generatedGuards refuse every probe. The proxy enforces the login of a route that keeps its path, but not the validator.
+var generatedGuards = []schema.Object{
+	{"name": "key-auth"},
+	{"name": "request-validator", "config": schema.Object{"version": "draft4", "parameter_schema": []schema.Object{
+		{"name": "x-needed", "in": "header", "required": true, "style": "simple", "explode": false, "schema": `{"type":"string"}`},
+	}}},
+}
+
 func generateRoutes(random *rand.Rand) (routes []generatedRoute) {
+	guard := generatedGuards[random.IntN(len(generatedGuards))]
 	pick := func(values ...string) string { return values[random.IntN(len(values))] }
 	for i := range 2 + random.IntN(4) {
 		r := generatedRoute{
@@ -59,6 +70,7 @@ func generateRoutes(random *rand.Rand) (routes []generatedRoute) {
 			regexPriority: random.IntN(2),
 			createdAt:     1 + random.IntN(2),
 			isGuarded:     random.IntN(2) == 0,
+			guard:         guard,
 		}
 		if r.host+r.method+r.header+r.path.text == "" {
 			r.host = "a.test"
@@ -79,7 +91,7 @@ func (r generatedRoute) entity(number int) schema.Object {
 		"filters":    schema.Object{"response_headers": schema.Object{"set": []any{schema.Object{"name": "X-Route", "value": r.name}}}},
 	}
 	if r.isGuarded {
-		o["plugins"] = []any{schema.Object{"name": "key-auth"}}
+		o["plugins"] = []any{r.guard}
 	}
 
 	if r.isExpression {
@@ -162,6 +174,10 @@ type routingOutcome struct {
 	route  string
 }
 
+func (o routingOutcome) isRefused() bool {
+	return o.status == http.StatusUnauthorized || o.status == http.StatusBadRequest
+}
+
 func (g routingTrial) outcomeOf(p probe) routingOutcome {
 	request, err := http.NewRequestWithContext(g.t.Context(), p.method, g.proxy+p.path, nil)
 	g.check(err)
@@ -193,7 +209,7 @@ func (g routingTrial) try(routes []generatedRoute) (hasLoss bool) {
 		for _, o := range g.outcomes(guarded) {
 			taker := named(o.route)
 			isLost := taker.opens(guarded) && taker.path.depth < guarded.path.depth
-			if isLost && o.status != http.StatusUnauthorized {
+			if isLost && !o.isRefused() {
 				g.t.Fatalf("%s takes the path of %s without its guard or a warning: %+v", taker.name, guarded.name, routes)
 			}
 			hasLoss = hasLoss || isLost

@@ -82,10 +82,10 @@ func TestLawTheAdviceForABypassClosesItAndOpensNothing(t *testing.T) {
 
 			closed := 0
 			for p, after := range g.outcomesAt(path) {
-				if before[p].status == http.StatusUnauthorized && after.status != http.StatusUnauthorized {
+				if before[p].isRefused() && !after.isRefused() {
 					g.t.Fatalf("%q opens %+v: %+v", w[0], p, routes)
 				}
-				if before[p] == (routingOutcome{http.StatusOK, broader}) && after.status == http.StatusUnauthorized {
+				if before[p] == (routingOutcome{http.StatusOK, broader}) && after.isRefused() {
 					closed++
 				}
 			}
