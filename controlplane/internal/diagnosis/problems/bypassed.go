@@ -46,8 +46,10 @@ func (q *search) bypassedGuards(s *summary) []finding {
 	}
 
 	reach := "reach"
-	if b.Tied {
+	if b.Tied || b.KeeperTied {
 		reach = "can reach"
+	}
+	if b.Tied {
 		cause = "only the routes' IDs decide whether " + cause
 	}
 	return []finding{{bypassedGuard, fmt.Sprintf("%s %s its backend without %s, because %s", requests, reach, lacks, cause)}}

@@ -167,6 +167,7 @@ func (l Loss) between(own, to Backend) Loss {
 		return l
 	}
 
+	l.KeeperTied = l.Gap == NoGap && l.keeper.route != l.own.route && l.keeper.compare(l.own) == 0
 	for _, b := range l.keeper.route.backends {
 		if b == own || (l.Keeper == "" && to.Reaches(b.Backend)) {
 			l.Keeper = l.keeper.route.ID

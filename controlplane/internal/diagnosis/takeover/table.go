@@ -48,6 +48,8 @@ type Loss struct {
 	// Keeper is the ID of the route whose guards may decide all the same, or "". It is usually the losing route;
 	// see router.Table.MatchKeeper. KeeperService is one of its services that ToService reaches.
 	Keeper, KeeperService string
+	// KeeperTied means that the losing route would be the keeper if it had another ID.
+	KeeperTied bool
 
 	own, rival, keeper *path
 }
