@@ -62,6 +62,30 @@ func TestReadingsOfAnOpenRequestDoNotAllocate(t *testing.T) {
 	}
 }
 
+func TestAllocationsOfGuardsInOtherReadings(t *testing.T) {
+	const orGuest = `plugins 1 "name":"key-auth","config":{"anonymous":"guest"}`
+	for _, c := range []struct {
+		entities []string
+		budget   float64
+	}{
+		{[]string{orGuest + `,"condition":"http.path ^= \"/Admin\" || http.method == \"PUT\""`}, 0},
+		{[]string{orGuest + `,"route":2`, `routes 2 "paths":["/r"],"service":1`}, 24}, // a kept path, as for any reading with a login
+	} {
+		g := newGateway(t, nil)
+		g.serve(append(g.parseEntities(c.entities),
+			g.put("services", 1, `"url":%q`, zeroAllocUpstream(t)), g.put("routes", 1, `"paths":["/"],"hosts":["h"],"service":1`),
+			g.put("consumers", 1, `"username":"guest"`),
+		)...)
+		once := g.keepAliveClient()
+		for range 100 {
+			once()
+		}
+		if got := testing.AllocsPerRun(500, once); got > c.budget {
+			t.Errorf("%s: %v allocations a request, want at most %v", c.entities, got, c.budget)
+		}
+	}
+}
+
 func TestRecordingDoesNotAllocateForSuccess(t *testing.T) {
 	g := newRecordingGateway(t, time.Hour)
 	g.serve(g.put("services", 1, `"url":%q`, zeroAllocUpstream(t)), g.put("routes", 1, `"paths":["/"],"service":1`))

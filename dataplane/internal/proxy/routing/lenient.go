@@ -140,61 +140,6 @@ func (s *formSearch) find(method, path string, m *router.Match, in matcher) *pla
 	return found
 }
 
-// visitKeeper visits the keeper of a form, if its literal path is longer than floor. It returns the longest such length so far.
-// The form's winner is lenientRoute, whose match is scratch.lenient. If that is nil, it is the reading's own.
-func (s *formSearch) visitKeeper(f Form, lenientRoute *plan.Route, in letterCase, floor int, visit func(claim)) (longest int) {
-	winner := s.exactRoute
-	won := s.exact
-	if lenientRoute != nil {
-		winner = lenientRoute
-		won = &s.scratch.lenient
-	}
-	if !s.mayBeKept || winner == nil {
-		return floor
-	}
-	longest = max(floor, won.LiteralLength())
-	kept := s.leftBy(winner)
-	if kept == chain.KeepsNothing {
-		return longest
-	}
-
-	search := func(l *plan.Listener, q *router.Request, m *router.Match) (*plan.Route, bool) {
-		if in == bothLowered {
-			return s.plan.MatchMixedCaseKeeper(l, q, s.route.Workspace, won, m)
-		}
-		return s.plan.MatchKeeper(l, q, s.route.Workspace, won, m)
-	}
-	m := &s.scratch.keeper
-	var keeper *plan.Route
-	if in == asItIs {
-		keeper = s.find(f.Method, f.Path, m, search)
-	} else {
-		keeper = s.matchLower(f.Method, f.Path, m, search)
-	}
-	if keeper == nil || m.LiteralLength() <= longest {
-		return longest
-	}
-
-	if s.isOther(keeper) {
-		visit(claim{route: keeper, match: m, path: f.Path, kept: kept, winner: winner.Entity})
-	}
-	return m.LiteralLength()
-}
-
-// leftBy returns the guards of its keeper that decide if a route wins a form. The plugins of another route than the request's
-// excuse none, unless they decide on this request too.
-func (s *formSearch) leftBy(winner *plan.Route) chain.Kept {
-	if winner.Entity == s.route.Entity {
-		return s.route.LeftToKeeper()
-	}
-	for share := range winner.Shares {
-		if s.from != stripped && s.isOther(share) && s.hasBackend(share) {
-			return share.LeftToKeeper()
-		}
-	}
-	return chain.KeptByRoute(winner.Entity)
-}
-
 // yieldsCapitals reports whether the route of a path, if any, leaves its lower case to another. One without capitals has
 // opened none, even if it ranks higher, as "~/(?!admin)" does.
 func yieldsCapitals(route *entity.Route, to *plan.Route) bool {

@@ -31,7 +31,7 @@ type Reading struct {
 	Route    *plan.Route
 	Captures pdk.Captures
 
-	// kept says which those are.
+	// kept says which of the route's guards decide.
 	kept chain.Kept
 	// winner is the route that has won the reading if Route is its keeper, and otherwise nil.
 	winner *entity.Route
@@ -77,45 +77,6 @@ func (s *Search) FindReadings(current *plan.Plan, x *pdk.Exchange, route *plan.R
 		r := reader{Search: s, plan: current, x: x, route: route, byPlugin: byPlugin}
 		r.read(mayClimb)
 	}
-}
-
-// isUnclaimed reports whether a request has one spelling, and the plan rules out that another route's guards concern it.
-// That is so for most requests.
-//
-//go:noinline
-func (s *Search) isUnclaimed(x *pdk.Exchange, route *plan.Route) bool {
-	path := x.Request.Path
-	if !isPlain(path) || s.others.MayTake(plan.AsSent, path) || (s.others.Have(plan.ByMethod) && hasOtherMethods(x)) {
-		return false
-	}
-	if s.forwarded == path {
-		return true
-	}
-
-	rest, isBelow := strings.CutPrefix(path, strings.TrimSuffix(x.MatchedPrefix, "/"))
-	isSimplyMoved := isBelow && (rest == "" || rest[0] == '/') && route.Chain.Rules == nil && !route.PathV1
-	if !isSimplyMoved {
-		return false
-	}
-	if !s.others.Have(plan.AsForwarded) {
-		return true
-	}
-	return isPlain(s.forwarded) && !s.others.MayTake(plan.AsForwarded, s.forwarded) && !s.others.MayTake(plan.AsForwarded, rest)
-}
-
-// isPlain reports whether a normalized path has no other reading, no capital and no final slash.
-func isPlain(path string) bool {
-	for _, c := range []byte(path) {
-		if c == ';' || c == '%' || c == '\\' || ('A' <= c && c <= 'Z') {
-			return false
-		}
-	}
-	return path == "/" || !strings.HasSuffix(path, "/")
-}
-
-// MayHaveReadings reports whether a request for a route has readings, or could get some if a plugin changes its path.
-func (s *Search) MayHaveReadings(route *plan.Route) bool {
-	return len(s.Readings) > 0 || (route.Chain.MayChangePath() && s.others.Have(plan.AnyReading))
 }
 
 // IsOutdated reports whether a plugin has changed the upstream path since FindReadings.
