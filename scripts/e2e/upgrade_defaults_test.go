@@ -94,6 +94,35 @@ upstreams:
 		current:  200,
 	},
 	{
+		name:     "a guard keeps its path",
+		document: strings.Replace(guardedAdmin, "{paths: [/]}", "{paths: [/], hosts: [a.test]}", 1),
+		path:     "/admin",
+		released: 200,
+		current:  401,
+	},
+	{
+		name:     "the tag opens a kept path",
+		document: strings.Replace(guardedAdmin, "{paths: [/]}", "{paths: [/], hosts: [a.test], tags: [allow-bypassed_guard]}", 1),
+		path:     "/admin",
+		released: 200,
+		current:  200,
+	},
+	{
+		name: "a guard's condition holds in any spelling",
+		document: `services: [{url: "http://127.0.0.1:$PLAIN_PORT", routes: [{paths: [/]}]}]
+plugins: [{name: key-auth, condition: 'http.path ^= "/admin"'}]`,
+		path:     "/Admin",
+		released: 200,
+		current:  401,
+	},
+	{
+		name:     "another spelling needs HTTPS",
+		document: `services: [{url: "http://127.0.0.1:$PLAIN_PORT", routes: [{paths: [/]}, {paths: [/admin], protocols: [https]}]}]`,
+		path:     "/Admin",
+		released: 200,
+		current:  426,
+	},
+	{
 		name: "an address rule precedes the login",
 		document: `services: [{url: "http://127.0.0.1:$PLAIN_PORT", routes: [{paths: [/]}]}]
 plugins: [{name: key-auth}, {name: ip-restriction, config: {deny: [127.0.0.1]}}]`,

@@ -89,12 +89,13 @@ func TestAGuardKeepsItsPath(t *testing.T) {
 		401: {"/admin", "/admin/users/", "/administration", "/Admin", "/x/..%2Fadmin", "/x/..;/ADMIN"},
 	}
 	runRouteCases(t, map[string]routeCase{
-		"hosts":          {twoRoutes{open: hostsRoot}, guarded},
-		"only hosts":     {twoRoutes{open: `"hosts":["example.com"]`}, guarded},
-		"methods":        {twoRoutes{open: `"paths":["/"],"methods":["GET","OPTIONS"]`}, guarded},
-		"a pattern":      {twoRoutes{open: `"paths":["~/.*"]`}, guarded},
-		"a list to deny": {twoRoutes{open: hostsRoot, openPlugins: []string{`"name":"ip-restriction","config":{"deny":["10.0.0.1"]}`}}, guarded},
-		"a trigger":      {twoRoutes{open: hostsRoot, openPlugins: []string{`"name":"request-termination","config":{"trigger":"x"}`}}, guarded},
+		"hosts":               {twoRoutes{open: hostsRoot}, guarded},
+		"only hosts":          {twoRoutes{open: `"hosts":["example.com"]`}, guarded},
+		"methods":             {twoRoutes{open: `"paths":["/"],"methods":["GET","OPTIONS"]`}, guarded},
+		"a pattern":           {twoRoutes{open: `"paths":["~/.*"]`}, guarded},
+		"a list to deny":      {twoRoutes{open: hostsRoot, openPlugins: []string{`"name":"ip-restriction","config":{"deny":["10.0.0.1"]}`}}, guarded},
+		"a global allow list": {twoRoutes{open: hostsRoot, more: []string{"plugins 5 " + allowsUs}}, guarded},
+		"a trigger":           {twoRoutes{open: hostsRoot, openPlugins: []string{`"name":"request-termination","config":{"trigger":"x"}`}}, guarded},
 		"keeper's shares": {twoRoutes{
 			open: hostsRoot, guarded: `"paths":["/admin"],"service":null`, more: []string{`route_backends 5 "route":2,"service":2`},
 		}, guarded},

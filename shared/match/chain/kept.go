@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"iter"
 	"net/http"
 	"slices"
 
@@ -14,7 +15,7 @@ import (
 // A guard keeps its path: key-auth on "/admin" also decides if an open "/" with hosts wins the request. router.Table.MatchKeeper
 // finds the route with that guard, the keeper. If it has the winner's backend, this file says which of its guards decide:
 //
-//	kept := min(KeptByRoute(winner), KeptByPlugins(winnersSteps))
+//	kept := min(KeptByRoute(winner), KeptByPlugins(winnersConfigs, keepersPlace))
 //	decides := kept.Includes(plugin) && config.IsGuard && !config.LogOnly
 
 // AllowBypassTag is on a route that is meant to take requests from guarded ones.
@@ -51,12 +52,13 @@ func KeptByRoute(r *entity.Route) Kept {
 	return KeepsAll
 }
 
-// KeptByPlugins returns what a winner's chain leaves to its keeper: the least Config.Leaves of its base configs.
-func KeptByPlugins[T any](steps []Step[T]) Kept {
+// KeptByPlugins returns what the base configs of a winner leave to its keeper. One whose scope has the keeper too exempts nothing:
+// a global address allow list does not make every route a private entrance.
+func KeptByPlugins[T any](configs iter.Seq[*Config[T]], keeper Place) Kept {
 	kept := KeepsAll
-	for i := range steps {
-		if base := steps[i].Base; base != nil {
-			kept = min(kept, base.Leaves)
+	for c := range configs {
+		if c.Leaves < kept && (c.Leaves != KeepsNothing || !c.AppliesAt(keeper)) {
+			kept = c.Leaves
 		}
 	}
 	return kept

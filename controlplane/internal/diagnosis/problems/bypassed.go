@@ -113,9 +113,9 @@ func (x *index) bypassOf(route *summary) bypass {
 
 		deciding := broader
 		if keeper := (place{route.workspace, loss.Keeper, loss.KeeperService}); keeper == at {
-			deciding = broader.withKept(&winner.match.Route, own)
+			deciding = broader.withKept(&winner.match.Route, x.chainPlace(keeper), own)
 		} else if loss.Keeper != "" {
-			deciding = broader.withKept(&winner.match.Route, x.guardsAt(keeper))
+			deciding = broader.withKept(&winner.match.Route, x.chainPlace(keeper), x.guardsAt(keeper))
 		}
 		if s := missingGuard(loss, own, deciding); s != nil {
 			return bypass{loss, s, deciding.has(s.name)}
@@ -136,8 +136,16 @@ func (x *index) guardsAt(at place) guardSet {
 }
 
 // withKept adds to the guards of a winner those of its keeper that the proxy runs too.
-func (set guardSet) withKept(winner *entity.Route, keepers guardSet) guardSet {
-	kept := min(chain.KeptByRoute(winner), chain.KeptByPlugins(set))
+func (set guardSet) withKept(winner *entity.Route, keeper chain.Place, keepers guardSet) guardSet {
+	configs := func(yield func(*chain.Config[*summary]) bool) {
+		for _, s := range set {
+			if !yield(s.Base) {
+				return
+			}
+		}
+	}
+
+	kept := min(chain.KeptByRoute(winner), chain.KeptByPlugins(configs, keeper))
 	for _, s := range keepers {
 		if s.Base.IsGuard && kept.Includes(s.Plugin) {
 			set = append(set, s)

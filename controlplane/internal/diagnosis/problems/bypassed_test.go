@@ -205,10 +205,13 @@ func TestAGuardOfBothRoutesReplacesNoOther(t *testing.T) {
 	t.Parallel()
 	c := newChecker(t)
 	put(t, c, testServices[0], routeTo("a", "app", `"paths":["/admin"]`), routeTo("b", "app", `"paths":["~/.*"]`), pluginOn("a", `"name":"key-auth"`))
-	for _, global := range []string{`"name":"basic-auth"`, `"name":"ip-restriction","config":{"allow":["10.0.0.0/8"]}`} {
+	for global, want := range map[string][]string{
+		`"name":"basic-auth"`: {"a"},
+		`"name":"ip-restriction","config":{"allow":["10.0.0.0/8"]}`: nil, // it exempts no winner, so the proxy keeps the login
+	} {
 		put(t, c, "plugins global {"+global+"}")
-		if got := idsWith(list(t, c).Problems, "bypassed_guard"); !slices.Equal(got, []string{"a"}) {
-			t.Errorf("with the global plugin %s: got the problem for %v, want it for a", global, got)
+		if got := idsWith(list(t, c).Problems, "bypassed_guard"); !slices.Equal(got, want) {
+			t.Errorf("with the global plugin %s: got the problem for %v, want it for %v", global, got, want)
 		}
 	}
 }

@@ -188,8 +188,6 @@ type Chain struct {
 	// cycle describes the circular ordering that left the steps in priority order, or is "".
 	cycle  string
 	guards guardSummary
-	// leaves is the result of chain.KeptByPlugins.
-	leaves chain.Kept
 }
 
 // Has reports whether a plugin has a step in the chain, for any consumer.

@@ -145,8 +145,18 @@ func (c *Chain) hasBeyond(other *Chain, isOfKind func(*Step) bool) bool {
 // EveryGuard extends chain.Kept: in another spelling of a route's path, its limits and validators decide too.
 const EveryGuard = chain.KeepsAll + 1
 
-// LeftToKeeper returns the guards of its keeper that decide on a request which the route has won.
-func (r *Route) LeftToKeeper() chain.Kept { return min(chain.KeptByRoute(r.Entity), r.Chain.leaves) }
+// LeftTo returns the guards of a keeper that decide on a request which the route has won.
+func (r *Route) LeftTo(keeper *Route) chain.Kept {
+	configs := func(yield func(*chain.Config[*Instance]) bool) {
+		for _, s := range r.Chain.Steps {
+			if s.Base != nil && s.Base.config != nil && !yield(s.Base.config) {
+				return
+			}
+		}
+	}
+	at := placeOf(keeper.Entity, entity.RefID(keeper.Entity.Service))
+	return min(chain.KeptByRoute(r.Entity), chain.KeptByPlugins(configs, at))
+}
 
 // GuardsBeyond reports whether the route has a guard that other lacks, among those that kept includes.
 func (r *Route) GuardsBeyond(other *Route, kept chain.Kept) bool {

@@ -66,7 +66,6 @@ func resolveChain(list []*scopeIndex, at chain.Place) *Chain {
 		c.Cached = c.Cached || from.Plugin.Caches || from.Plugin.CallsRoutes
 		c.ExportsSpans = c.ExportsSpans || (from.Plugin.Traits.ExportsSpans && c.Steps[i].mayLog())
 	}
-	c.leaves = chain.KeptByPlugins(resolved.Steps)
 	c.summarize()
 	return c
 }

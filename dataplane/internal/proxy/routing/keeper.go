@@ -19,8 +19,7 @@ func (s *formSearch) visitKeeper(f Form, lenientRoute *plan.Route, in letterCase
 		return floor
 	}
 	longest = max(floor, won.LiteralLength())
-	kept := s.leftBy(winner)
-	if kept == chain.KeepsNothing {
+	if chain.KeptByRoute(winner.Entity) == chain.KeepsNothing {
 		return longest
 	}
 
@@ -41,21 +40,21 @@ func (s *formSearch) visitKeeper(f Form, lenientRoute *plan.Route, in letterCase
 		return longest
 	}
 
-	if s.isOther(keeper) {
+	if kept := s.leftBy(winner, keeper); kept != chain.KeepsNothing && s.isOther(keeper) {
 		visit(claim{route: keeper, match: m, path: f.Path, kept: kept, winner: winner.Entity})
 	}
 	return m.LiteralLength()
 }
 
-// leftBy returns the guards of its keeper that decide if a route wins a form. The plugins of another route than the request's
+// leftBy returns the guards of keeper that decide if winner wins a form. The plugins of another route than the request's
 // excuse none, unless they decide on this request too.
-func (s *formSearch) leftBy(winner *plan.Route) chain.Kept {
+func (s *formSearch) leftBy(winner, keeper *plan.Route) chain.Kept {
 	if winner.Entity == s.route.Entity {
-		return s.route.LeftToKeeper()
+		return s.route.LeftTo(keeper)
 	}
 	for share := range winner.Shares {
 		if s.from != stripped && s.isOther(share) && s.hasBackend(share) {
-			return share.LeftToKeeper()
+			return share.LeftTo(keeper)
 		}
 	}
 	return chain.KeptByRoute(winner.Entity)
