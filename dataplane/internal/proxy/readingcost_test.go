@@ -8,6 +8,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -153,11 +154,16 @@ func TestTheWorkOfAPathIsBounded(t *testing.T) {
 			}
 			for _, path := range paths {
 				request := getRequest(path)
-				var before, after runtime.MemStats
-				runtime.ReadMemStats(&before)
-				send(request)
-				runtime.ReadMemStats(&after)
-				if got, limit := after.TotalAlloc-before.TotalAlloc, uint64(60*len(path)+256<<10); got > limit {
+				limit := uint64(60*len(path) + 256<<10)
+				got := uint64(math.MaxUint64)
+				for try := 0; try < 5 && got > limit; try++ { // a request may have to refill a pool, such as that of package regexp
+					var before, after runtime.MemStats
+					runtime.ReadMemStats(&before)
+					send(request)
+					runtime.ReadMemStats(&after)
+					got = after.TotalAlloc - before.TotalAlloc
+				}
+				if got > limit {
 					t.Errorf("%s, guarded = %t: %.80s, of %d bytes, allocated %d bytes, want at most %d", name, isGuarded, path, len(path), got, limit)
 				}
 			}
