@@ -22,7 +22,7 @@ func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 	}
 
 	if rc.plan.HasVouchedHeaders() && rc.route.Service != nil {
-		rc.vouched.BeforeAccess(&x.Request.Header, rc.plan, rc.route)
+		rc.vouched.Find(&x.Request.Header, rc.plan, rc.route)
 	}
 
 	p.traffic.BeginPending(&rc.traffic, x, rc.route)
@@ -51,7 +51,7 @@ func (rc *requestContext) runAccessPhase() {
 // endAccess runs what waits for the route's guards: those of other readings, the phase Serve, and the caches.
 func (rc *requestContext) endAccess() {
 	rc.guardAfterAccess()
-	rc.vouched.AfterAccess(&rc.x.Request.Header)
+	rc.vouched.Remove(&rc.x.Request.Header)
 	if len(rc.responders) > 0 {
 		rc.runServePhase()
 	}
@@ -131,6 +131,9 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 			rc.scheduleResponse(&steps[i], inst)
 			continue
 		}
+		if rc.vouched.AreSent() {
+			rc.removeVouchedBefore(inst)
+		}
 		if rc.verdicts.IsOpen() {
 			phase = rc.beginVerdict(&steps[i], inst, phase)
 		}
@@ -148,6 +151,16 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		}
 		rc.recheckAfter(inst)
 		rc.scheduleResponse(&steps[i], inst)
+	}
+}
+
+// removeVouchedBefore keeps the client's values of vouched headers from a plugin that could pass them on, such as a
+// transformer. The bundled plugins that outrank the logins do not.
+//
+//go:noinline
+func (rc *requestContext) removeVouchedBefore(i *plan.Instance) {
+	if chain.PreparesCall(i.Plugin) && i.Plugin.Priority < chain.AccessControlPriority {
+		rc.vouched.Remove(&rc.x.Request.Header)
 	}
 }
 

@@ -53,7 +53,12 @@ func TestVouchedHeadersAreDroppedOnOtherRoutes(t *testing.T) {
 func TestVouchedHeadersBesideOtherPlugins(t *testing.T) {
 	t.Parallel()
 	backend := testServer(t, func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.WriteString(w, strings.Join(r.Header.Values("X-User"), ","))
+		_, _ = io.WriteString(w, strings.Join(r.Header.Values("X-User"), ",")+r.Header.Get("X-Remote"))
+	})
+	needsUser := testServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-User") != "sent" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
 	})
 	auth := testServer(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-User", "checked-"+r.Header.Get("X-User"))
@@ -63,10 +68,12 @@ func TestVouchedHeadersBesideOtherPlugins(t *testing.T) {
 
 	for plugin, want := range map[string]string{
 		login: "checked-sent",
-		login + `,"condition":"http.method == \"PUT\""`:                                 "",
-		`"name":"request-transformer","config":{"add":{"headers":["X-User:guest"]}}`:    "guest",
-		`"name":"request-transformer","config":{"append":{"headers":["X-User:guest"]}}`: "guest",
-		`"name":"key-auth","config":{"key_names":["X-User"],"hide_credentials":false}`:  "sent",
+		login + `,"condition":"http.method == \"PUT\""`:                                                  "",
+		`"name":"request-transformer","config":{"add":{"headers":["X-User:guest"]}}`:                     "guest",
+		`"name":"request-transformer","config":{"append":{"headers":["X-User:guest"]}}`:                  "guest",
+		`"name":"request-transformer","config":{"rename":{"headers":["X-User:X-Remote"]}}`:               "",
+		fmt.Sprintf(`"name":"forward-auth","config":{"url":%q,"request_headers":["X-User"]}`, needsUser): "",
+		`"name":"key-auth","config":{"key_names":["X-User"],"hide_credentials":false}`:                   "sent",
 	} {
 		g.serve(append(g.parseEntities([]string{`consumers 11 "username":"a"`, `keyauth_credentials 12 "consumer":@11,"key":"sent"`}),
 			g.put("services", 1, `"url":%q`, backend),
@@ -75,6 +82,12 @@ func TestVouchedHeadersBesideOtherPlugins(t *testing.T) {
 		if r := g.get("/open", "X-User: sent"); r.StatusCode != http.StatusOK || r.body != want {
 			t.Errorf("%s: got %d %q, want %q", plugin, r.StatusCode, r.body, want)
 		}
+	}
+
+	g.apply(g.put("plugins", 2, `%s,"route":2,"condition":%q`, login, `http.method == "PUT"`),
+		g.put("plugins", 3, `"name":"request-transformer","config":{"append":{"headers":["X-User:guest"]}},"route":2`))
+	if r := g.get("/open", "X-User: sent"); r.body != "guest" {
+		t.Errorf("behind a login whose condition is not met: got %q, want guest", r.body)
 	}
 }
 

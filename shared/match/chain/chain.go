@@ -39,7 +39,7 @@ type Step[T any] struct {
 type Position struct {
 	Stage Stage
 	Visit Visit
-	// BeforeLogin is set if a plugin may identify the caller between this step and the last one of its plugin.
+	// BeforeLogin is set if a login runs between this EarlyVisit and the LateVisit.
 	BeforeLogin bool
 	// ServesAtOnce is set if the step does not wait for the phase Serve to respond, because an ordering puts it before another.
 	ServesAtOnce bool
@@ -165,6 +165,11 @@ func RunsBeforeResponse(p, taker *pdk.Plugin) bool {
 	if pluginset.Authenticates(taker) {
 		return p.Traits.GuardsEndpoints
 	}
+	return !PreparesCall(p)
+}
+
+// PreparesCall reports whether a plugin is neither a guard nor custom code, as a transformer is.
+func PreparesCall(p *pdk.Plugin) bool {
 	isCustomCode := !p.Traits.AreDeclared() || len(p.LuaFields) > 0
-	return isCustomCode || pluginset.IsGuard(p)
+	return !isCustomCode && !pluginset.IsGuard(p)
 }

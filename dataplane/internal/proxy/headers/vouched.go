@@ -8,12 +8,12 @@ import (
 )
 
 // Vouched removes the client's values of the headers that plugins of the request's backend vouch for, such as
-// the upstream_headers of a login on another route. The zero value is ready to use.
+// the upstream_headers of a login on another route. Guards may read them first. The zero value is ready to use.
 type Vouched struct {
 	// inherited names the headers of a subrequest that do not come from the client.
 	inherited []string
-	// waiting names those that the route's own plugins may read.
-	waiting []string
+	// sent names those that wait for Remove.
+	sent []string
 }
 
 // Inherit notes which headers of a subrequest its parent's plugins have set. configured are those that the calling plugin sets.
@@ -26,33 +26,33 @@ func (v *Vouched) Inherit(h, parent *pdk.Header, configured []string) {
 	}
 }
 
-// BeforeAccess removes them from a request whose route has a service.
+// Find looks for them in a request whose route has a service.
 //
 //go:noinline
-func (v *Vouched) BeforeAccess(h *pdk.Header, current *plan.Plan, route *plan.Route) {
+func (v *Vouched) Find(h *pdk.Header, current *plan.Plan, route *plan.Route) {
 	for _, vouched := range current.VouchedHeaders(route.Service) {
 		name := vouched.Name
 		isSent := slices.ContainsFunc(h.Fields(), func(f pdk.Field) bool { return pdk.SameHeaderName(f.Name, name) })
-		if !isSent || vouched.Workspace != route.Workspace || h.IsEdited(name) {
+		if !isSent || vouched.Workspace != route.Workspace {
 			continue
 		}
 
 		isInherited := slices.ContainsFunc(v.inherited, func(other string) bool { return pdk.SameHeaderName(other, name) })
-		switch {
-		case isInherited:
-		case route.Chain.VouchesFor(name):
-			v.waiting = append(v.waiting, name)
-		case !route.Chain.ReadsCredentialFrom(name):
-			h.Del(name)
+		if !isInherited && !route.Chain.ReadsCredentialFrom(name) {
+			v.sent = append(v.sent, name)
 		}
 	}
 }
 
-// AfterAccess removes those that the route's own plugins have left alone, as one does whose condition is not met.
-func (v *Vouched) AfterAccess(h *pdk.Header) {
-	for _, name := range v.waiting {
+// AreSent reports whether Remove has anything to do.
+func (v *Vouched) AreSent() bool { return len(v.sent) > 0 }
+
+// Remove removes those that no plugin has replaced.
+func (v *Vouched) Remove(h *pdk.Header) {
+	for _, name := range v.sent {
 		if !h.IsEdited(name) {
 			h.Del(name)
 		}
 	}
+	v.sent = nil
 }

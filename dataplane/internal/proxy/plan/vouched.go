@@ -26,11 +26,6 @@ func (p *Plan) VouchedHeaders(s *Service) []VouchedHeader {
 	return list
 }
 
-// VouchesFor reports whether a config of the chain vouches for a header. It may read the client's value first.
-func (c *Chain) VouchesFor(name string) bool {
-	return slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Base != nil && hasHeaderName(s.Base.Phases.Vouches, name) })
-}
-
 // ReadsCredentialFrom reports whether a login of the chain takes a header for a credential.
 func (c *Chain) ReadsCredentialFrom(name string) bool {
 	return slices.ContainsFunc(c.Steps, func(s Step) bool {
