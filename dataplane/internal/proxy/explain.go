@@ -102,7 +102,7 @@ func (rc *requestContext) explainPlugins(plugins *plan.Chain, routed *explain.Ro
 		step := &plugins.Steps[i]
 		x.Consumer = nil
 		x.ConsumerGroups = nil
-		if hasRoute && i > login && (!step.BeforeLogin || step.Visit == chain.StageVisit) {
+		if hasRoute && i > login && !step.BeforeLogin {
 			x.Consumer = consumer
 			x.ConsumerGroups = groups
 		}
@@ -111,7 +111,7 @@ func (rc *requestContext) explainPlugins(plugins *plan.Chain, routed *explain.Ro
 		if step.Visit != chain.MainVisit {
 			inst = rc.visit(step, inst)
 		}
-		if inst == nil || inst == termination || (inst.WebSocketOnly && !webSocket) {
+		if inst == nil || inst == termination || inst == plan.UnansweredPreflight || (inst.WebSocketOnly && !webSocket) {
 			continue
 		}
 		if inst.Plugin.Traits.EndsRequests {

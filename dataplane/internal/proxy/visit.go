@@ -16,8 +16,11 @@ func (rc *requestContext) visit(step *plan.Step, config *plan.Instance) *plan.In
 		return rc.early.Choose(rc.x, step, config)
 	}
 	if step.Visit == chain.StageVisit {
-		if config == nil || !step.Runs(config.Stage) || rc.keepsItsPlace(step, config) {
+		if config == nil || !step.Runs(config.Stage) {
 			return nil
+		}
+		if step.Stage == chain.Refusal && rc.refusesAnonymous(config) {
+			return nil // it keeps its place, so that limits count the guessing of keys
 		}
 		return config
 	}
@@ -31,13 +34,6 @@ func (rc *requestContext) visit(step *plan.Step, config *plan.Instance) *plan.In
 		return nil // a second login has replaced a consumer whose own config has already run
 	}
 	return config
-}
-
-// keepsItsPlace reports whether a termination waits for its own priority, although its stage is Refusal. The anonymous
-// consumer's does, so that limits count the guessing of keys. So does any while custom code may still identify a caller whom it spares.
-func (rc *requestContext) keepsItsPlace(step *plan.Step, config *plan.Instance) bool {
-	isUnidentified := step.BeforeLogin && rc.x.Consumer == nil
-	return step.Stage == chain.Refusal && (isUnidentified || rc.refusesAnonymous(config))
 }
 
 // deselectUnlessStarted drops a config that has not seen the request: one without an access phase, or a cache that

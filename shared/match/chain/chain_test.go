@@ -18,6 +18,7 @@ var (
 	custom = map[string]*pdk.Plugin{
 		"early":      {Name: "early", Priority: 1500},
 		"late":       {Name: "late", Priority: 10},
+		"late-limit": {Name: "late-limit", Priority: 10, Role: pdk.RolePolicy, OnlyRefuses: true},
 		"late-login": {Name: "late-login", Priority: 500, Role: pdk.RoleAuthentication},
 	}
 )
@@ -62,7 +63,8 @@ func TestResolve(t *testing.T) {
 		{"an empty ordering", []string{"key-auth", `ip-restriction "ordering":{"before":{"access":[]}}`}, "ip-restriction key-auth"},
 		{"a login before all", []string{`key-auth "ordering":{"before":{"access":["*"]}}`, "ip-restriction"}, "key-auth ip-restriction"},
 		{"a termination", []string{"key-auth", "acl", "opa", "rate-limiting", "request-termination"}, "key-auth acl request-termination opa rate-limiting"},
-		{"a late login", []string{"late-login", "late", "request-termination"}, "late-login request-termination late"},
+		{"a late login", []string{"late-login", "late-limit", "request-termination"}, "late-login request-termination late-limit"},
+		{"a custom plugin that may respond", []string{"rate-limiting", "late", "request-termination"}, "rate-limiting late request-termination"},
 		{"a trigger", []string{"rate-limiting", "late", `request-termination "config":{"trigger":"a"}`}, "rate-limiting late request-termination"},
 		{
 			"a call to a model",

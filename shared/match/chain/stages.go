@@ -80,11 +80,19 @@ func (s *Step[T]) acts() bool {
 	return respondsAtOnce || s.Plugin.Traits.CallsServer
 }
 
+// mayServeOrSpare reports whether a step is a custom plugin behind the logins, which a termination for all must not
+// overtake. It may respond to some requests, or identify a consumer whose own config spares it.
+func mayServeOrSpare[T any](s Step[T]) bool {
+	p := s.Plugin
+	return s.Stage > Refusal && !p.Traits.AreDeclared() && p.Role != pdk.RoleOptional && !p.OnlyRefuses
+}
+
 // moveTermination moves up the step of a termination. If its stage depends on the caller or the request, the step
 // stays, and moveTermination returns further ones for the earlier stages.
 func (c *Chain[T]) moveTermination(i int) (visits []Step[T]) {
 	s := &c.Steps[i]
-	movesBase := s.Base != nil && s.Base.Stage == Refusal && c.mayMove(s)
+	earlier := c.Steps[:i]
+	movesBase := s.Base != nil && s.Base.Stage == Refusal && c.mayMove(s) && !slices.ContainsFunc(earlier, mayServeOrSpare)
 	if movesBase && len(s.Overrides) == 0 {
 		s.Stage = min(s.Stage, Refusal)
 		return nil
@@ -102,9 +110,7 @@ func (c *Chain[T]) moveTermination(i int) (visits []Step[T]) {
 		}
 	}
 
-	earlier := c.Steps[:i]
-	mayIdentify := func(other Step[T]) bool { return other.Stage > Refusal && other.Plugin.Role == pdk.RoleUndeclared }
-	addVisit(Position{Stage: Refusal, Visit: StageVisit, BeforeLogin: slices.ContainsFunc(earlier, mayIdentify)}, movesBase)
+	addVisit(Position{Stage: Refusal, Visit: StageVisit}, movesBase)
 
 	// The termination keeps its own step too, because a later plugin may set its trigger.
 	isOrderedAfterCall := slices.ContainsFunc(earlier, func(other Step[T]) bool { return other.Stage == trait.Call && other.isOrderedBefore(s) })

@@ -75,7 +75,9 @@ func (x *index) loginAt(at place, own chain.Config[*summary], isLogin func(*summ
 	}
 
 	next := slices.IndexFunc(steps[first:], func(s chain.Step[*summary]) bool { return s.Base == &own || slices.Contains(s.Overrides, &own) })
-	isEarlyVisit := func(s chain.Step[*summary]) bool { return s.Visit == chain.EarlyVisit && slices.Contains(s.Overrides, &own) }
+	isEarlyVisit := func(s chain.Step[*summary]) bool {
+		return s.Visit == chain.EarlyVisit && slices.Contains(s.Overrides, &own)
+	}
 	switch {
 	case next < 0:
 		return lateLogin

@@ -23,8 +23,8 @@ func (r *Route) AnswersPreflights() bool {
 	return false
 }
 
-// unansweredPreflight ends a request whose method the route does not take.
-var unansweredPreflight = &Instance{
+// UnansweredPreflight ends a request whose method the route does not take.
+var UnansweredPreflight = &Instance{
 	Plugin: &pdk.Plugin{Name: "preflight"},
 	Entity: &entity.Plugin{ID: "preflight"},
 	Phases: pdk.Phases{Access: func(x *pdk.Exchange) error {
@@ -36,6 +36,6 @@ var unansweredPreflight = &Instance{
 func (r *Route) ForPreflight() *Route {
 	after := slices.IndexFunc(r.Chain.Steps, answersPreflights) + 1
 	only := &Route{RouteConfig: r.RouteConfig}
-	only.Chain = r.Chain.withStep(after, Step{Base: unansweredPreflight})
+	only.Chain = r.Chain.withStep(after, Step{Base: UnansweredPreflight})
 	return only
 }
