@@ -29,8 +29,6 @@ const (
 	AsSent
 	// AsForwarded is that of a route with a login or an access list, whose path another route may strip or rewrite into.
 	AsForwarded
-	// ByMethod is that of a route that does not take all methods.
-	ByMethod
 	numClaims
 )
 
@@ -109,7 +107,6 @@ func (r *Route) claims() (has [numClaims]bool) {
 	has[AnyReading] = true
 	has[AsSent] = mayKeep || HasCapitals(e)
 	has[AsForwarded] = !takesAllPaths && !hidesItsPath && r.Chain.hasBeyond(&Chain{}, (*Step).controlsAccess)
-	has[ByMethod] = len(e.Methods) > 0 || strings.Contains(e.Expression, "http.method")
 	return has
 }
 

@@ -13,7 +13,7 @@ import (
 //go:noinline
 func (s *Search) isUnclaimed(x *pdk.Exchange, route *plan.Route) bool {
 	path := x.Request.Path
-	if !isPlain(path) || s.others.MayTake(plan.AsSent, path) || (s.others.Have(plan.ByMethod) && hasOtherMethods(x)) {
+	if !isPlain(path) || s.others.MayTake(plan.AsSent, path) || hasOtherMethods(x) {
 		return false
 	}
 	if s.forwarded == path {
