@@ -200,6 +200,15 @@ func TestTheLongestPathDecides(t *testing.T) {
 	}
 }
 
+func TestAnOverrideLeavesAnOpenRoutesMethods(t *testing.T) {
+	runRouteCases(t, map[string]routeCase{
+		"a guarded root": {twoRoutes{open: `"paths":["/posts"],"methods":["GET","POST"]`, guarded: `"paths":["/"]`}, byStatus{
+			200: {"POST /posts/1"},
+			401: {"POST /posts/1?_method=DELETE", "POST /posts/1 | X-HTTP-Method-Override: DELETE"},
+		}},
+	})
+}
+
 func TestAConditionHoldsInAnyReading(t *testing.T) {
 	when := func(condition string) twoRoutes {
 		return twoRoutes{guards: []string{}, more: []string{fmt.Sprintf(`plugins 5 %s,"condition":%q`, keyAuth, condition)}}
@@ -216,6 +225,17 @@ func TestAConditionHoldsInAnyReading(t *testing.T) {
 		"one inside a guarded part": {when(`http.path.startsWith("/api") && !(http.path in ["/api/Status", "/api/docs/"])`), byStatus{
 			200: {"/api/Status", "/api/docs/", "/x", "/API-client.git"},
 			401: {"/API/x", "/api/docs"},
+		}},
+		"a suffix":       {when(`!http.path.endsWith("/") && !(http.path.endsWith("/Open"))`), byStatus{200: {"/x/", "/x/Open"}, 401: {"/x"}}},
+		"another suffix": {when(`http.path.endsWith("/x") && !http.path.endsWith("/y/")`), byStatus{401: {"/x/"}}},
+		"segments": {when(`!("Public" in http.path_segments) && !http.path_segments.exists(s, s == "Docs" || s == "Help")`), byStatus{
+			200: {"/a/Public/x", "/a/Docs", "/Help"},
+			401: {"/a/public", "/Public/..%2Fx"},
+		}},
+		"a path and a method": {when(`http.path.startsWith("/admin") && http.method == "GET"`), byStatus{401: {"/Admin"}}},
+		"an escaped slash": {when(`!http.path.startsWith("/pkg/@a%2Fb")`), byStatus{
+			200: {"/pkg/@a%2Fb", "/pkg/@a%2Fb/1.0"},
+			401: {"/pkg/@a%2Fb/..%2F..%2Fx"},
 		}},
 		"a pattern with a final slash": {when(`!http.path.matches("^/users/[^/]+/$")`), byStatus{200: {"/users/Ann/"}, 401: {"/users/ann"}}},
 		"a guarded path": {when(`http.path == "/exact" || http.path.startsWith("/Staff") || http.path.matches("^/users/[^/]+$")`), byStatus{

@@ -14,16 +14,52 @@ type Spellings struct {
 	// Lower is the condition for a path in lower case: its own paths are in lower case too. So an exception for "/Public" holds there.
 	// It is Instance.Condition itself unless those have capitals.
 	Lower *condition.Condition
-	// Paths are the texts that it compares the start of the path with.
-	Paths []string
+	// Paths are the texts that it may compare the start of the path with, and Suffixes those for its end.
+	Paths, Suffixes []string
 	// NamesHEAD is set if it tells HEAD from GET, and EndsWithSlash if one of its patterns ends with "/$".
 	NamesHEAD, EndsWithSlash bool
 }
 
-// stringLiteral matches a string in either language of conditions. Its first group is set if a field of the path precedes it,
-// and the second is the string with its quotes.
-var stringLiteral = regexp.MustCompile(`(?s)(http\.path[\w.\[\]]*[\s()]*(?:==|!=|\^=|=\^|contains|~)?[\s\[]*r?)?` +
-	`(r#".*?"#|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')`)
+var (
+	// token matches a string in either language of conditions, with its quotes, or an operator that joins comparisons.
+	token = regexp.MustCompile(`(?s)r#".*?"#|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|&&|\|\|`)
+	// field matches the start of a field's name. Its group is set for those of the path.
+	field = regexp.MustCompile(`\b(?:(http\.path)|(?:http|net|tls|kong|consumer\w*|route|service|principal)\.)`)
+	// suffixTest matches the end of the text before a suffix.
+	suffixTest = regexp.MustCompile(`(?:endsWith\(|=\^)\s*$`)
+)
+
+// conditionText is a string in a condition, at source[start:end].
+type conditionText struct {
+	start, end int
+	// isOfPath is set if the path is the only field of its comparison. One without a field continues the one before it.
+	isOfPath bool
+}
+
+func textsOf(source string) (texts []conditionText) {
+	var readsPath, readsOthers, isOfPath bool
+	first := 0 // the index of the comparison's first text
+	position := 0
+	for _, at := range append(token.FindAllStringIndex(source, -1), []int{len(source), len(source)}) {
+		for _, name := range field.FindAllStringSubmatch(source[position:at[0]], -1) {
+			readsPath = readsPath || name[1] != ""
+			readsOthers = readsOthers || name[1] == ""
+		}
+		position = at[1]
+		if text := source[at[0]:at[1]]; text != "&&" && text != "||" && text != "" {
+			texts = append(texts, conditionText{start: at[0], end: at[1]})
+			continue
+		}
+
+		isOfPath = (readsPath || isOfPath) && !readsOthers
+		for ; first < len(texts); first++ {
+			texts[first].isOfPath = isOfPath
+		}
+		readsPath = false
+		readsOthers = false
+	}
+	return texts
+}
 
 // spellingsOf returns Instance.Spellings.
 func spellingsOf(i *Instance) *Spellings {
@@ -37,15 +73,18 @@ func spellingsOf(i *Instance) *Spellings {
 	s.EndsWithSlash = strings.Contains(source, "/$")
 
 	lower := []byte(source)
-	for _, at := range stringLiteral.FindAllStringSubmatchIndex(source, -1) {
-		quoted := source[at[4]:at[5]]
+	for _, at := range textsOf(source) {
+		quoted := source[at.start:at.end]
 		text := strings.Trim(strings.TrimPrefix(quoted, "r#"), `"'#^`)
 		isPath := strings.HasPrefix(text, "/")
 		if isPath {
 			s.Paths = append(s.Paths, text)
 		}
-		if isPath || at[2] >= 0 {
-			copy(lower[at[4]:], lowerPattern(quoted))
+		if at.isOfPath && suffixTest.MatchString(source[:at.start]) {
+			s.Suffixes = append(s.Suffixes, text)
+		}
+		if isPath || at.isOfPath {
+			copy(lower[at.start:], lowerPattern(quoted))
 		}
 	}
 

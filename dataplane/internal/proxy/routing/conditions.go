@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
+	"github.com/sluice-gateway/sluice/shared/base/urlpath"
 	"github.com/sluice-gateway/sluice/shared/match/condition"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -56,7 +57,7 @@ func (s *Search) HoldsInAnotherForm(x *pdk.Exchange, route *plan.Route, reading 
 			return true
 		}
 	}
-	if config.Spellings.ReadsPath {
+	if config.Spellings.ReadsPath && !c.spellsWhatIsOdd(c.current.Path) {
 		c.forwarding = c.findForwarding()
 		paths, _ = c.appendPaths(paths[:0], false)
 	}
@@ -76,6 +77,14 @@ type conditionSearch struct {
 	config *plan.Instance
 	// current is the form in which the condition is known not to hold.
 	current Form
+}
+
+// spellsWhatIsOdd reports whether a path starts with a text of the condition, such as "/pkg/@a%2Fb", and has no other readings after it.
+func (c *conditionSearch) spellsWhatIsOdd(path string) bool {
+	return slices.ContainsFunc(c.config.Spellings.Paths, func(spelled string) bool {
+		rest, isBelow := strings.CutPrefix(path, spelled)
+		return isBelow && urlpath.HasReadings(spelled) && !urlpath.HasReadings(rest) && !strings.Contains(c.x.Request.RawPath, "..")
+	})
 }
 
 // holdsLeniently tries a reading, and the forms that reader.eachMatch tries.
@@ -131,6 +140,13 @@ func (c *conditionSearch) withWholeNames(path, lower string) string {
 // It then also holds beside it: one for all but "/public/" holds for "/public~/", and one for only "/exact" does not for "/exact~/".
 func (c *conditionSearch) spellsSlash(method, trimmed string, eval Evaluator) bool {
 	s := c.config.Spellings
+	endsPath := func(suffix string) bool {
+		return strings.HasSuffix(suffix, "/") && strings.HasSuffix(trimmed, suffix[:len(suffix)-1])
+	}
+	if slices.ContainsFunc(s.Suffixes, endsPath) {
+		return true
+	}
+
 	holdsFor := func(path string) bool {
 		ok, err := eval(s.Lower, Form{method, path})
 		return ok && err == nil
