@@ -59,11 +59,14 @@ func longPathSetups() map[string][]string {
 		patterns = append(patterns, guard(10+n, fmt.Sprintf(`"paths":["~/(en|de)/Account%d/.*","~/.*/private%[1]d/.*"]`, n))...)
 	}
 	root := guard(2, `"paths":["/"]`)
+	const stripping = `routes 1 "paths":["/x"],"service":1`
 
 	return map[string][]string{
 		"pattern":            append([]string{open}, otherHosts...),
 		"rewrite":            append([]string{open, rewrite}, otherHosts...),
 		"twelve patterns":    append([]string{open}, patterns...),
+		"extensions":         append([]string{stripping}, guard(2, `"paths":["~/.*\\.(env|git|bak)$"]`)...),
+		"look-ahead":         append([]string{stripping}, guard(2, `"paths":["~/(?!x)","~/(?!pub)[a-z]+/manage$"]`)...),
 		"simple rewrite":     append([]string{strings.Replace(open, ".+?)/?$", ".*)", 1), rewrite}, root...),
 		"below root":         append([]string{open}, root...),
 		"rewrite below root": append([]string{open, rewrite}, root...),

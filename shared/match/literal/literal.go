@@ -71,29 +71,68 @@ func clausesOf(re *syntax.Regexp) []Clause {
 // collector gathers the clauses of a regular expression, and joins adjacent literals.
 type collector struct {
 	clauses []Clause
-	// text and atStart describe the unfinished literal.
-	text    []byte
+	// texts and atStart describe the unfinished literal, which has one text for each choice of its alternatives.
+	texts   []string
 	atStart bool
+}
+
+// maxTexts bounds the texts of one literal.
+const maxTexts = 8
+
+// extend appends one of some endings to the unfinished literal.
+func (c *collector) extend(endings ...string) {
+	if c.texts == nil {
+		c.texts = []string{""}
+	}
+
+	var longer []string
+	for _, text := range c.texts {
+		for _, ending := range endings {
+			longer = append(longer, text+ending)
+		}
+	}
+	c.texts = longer
 }
 
 // flush ends the unfinished literal.
 func (c *collector) flush(atEnd bool) {
-	if len(c.text) > 0 {
-		c.clauses = append(c.clauses, Clause{{Text: string(c.text), AtStart: c.atStart, AtEnd: atEnd}})
+	var clause Clause
+	for _, text := range c.texts {
+		clause = append(clause, Literal{Text: text, AtStart: c.atStart, AtEnd: atEnd})
 	}
-	c.text = c.text[:0]
+	if clause != nil {
+		c.clauses = append(c.clauses, clause)
+	}
+	c.texts = nil
 	c.atStart = false
+}
+
+// plainTexts returns the texts of some patterns, or nil unless all are searchable literals.
+func plainTexts(patterns []*syntax.Regexp) (texts []string) {
+	for _, re := range patterns {
+		if re.Op != syntax.OpLiteral || slices.ContainsFunc(re.Rune, func(r rune) bool { return !isSearchable(r, re.Flags) }) {
+			return nil
+		}
+		texts = append(texts, string(re.Rune))
+	}
+	return texts
 }
 
 func (c *collector) walk(re *syntax.Regexp) {
 	switch re.Op {
 	case syntax.OpLiteral:
-		for _, r := range re.Rune {
-			if isSearchable(r, re.Flags) {
-				c.text = utf8.AppendRune(c.text, r)
-			} else {
+		for rest := re.Rune; len(rest) > 0; {
+			n := slices.IndexFunc(rest, func(r rune) bool { return !isSearchable(r, re.Flags) })
+			if n == 0 {
 				c.flush(false)
+				rest = rest[1:]
+				continue
 			}
+			if n < 0 {
+				n = len(rest)
+			}
+			c.extend(string(rest[:n]))
+			rest = rest[n:]
 		}
 	case syntax.OpCapture, syntax.OpConcat:
 		for _, sub := range re.Sub {
@@ -105,6 +144,10 @@ func (c *collector) walk(re *syntax.Regexp) {
 			c.clauses = append(c.clauses, clausesOf(re.Sub[0])...)
 		}
 	case syntax.OpAlternate:
+		if texts := plainTexts(re.Sub); texts != nil && max(len(c.texts), 1)*len(texts) <= maxTexts {
+			c.extend(texts...) // ".env" at the end rules out far more than "env" anywhere
+			return
+		}
 		c.flush(false)
 		c.addAlternatives(re.Sub)
 	case syntax.OpBeginText:

@@ -303,7 +303,10 @@ func (c *compiler) compileRegex(e *entry, i int, pattern string) {
 		return
 	}
 	e.key = schema.LiteralPrefix(anchored)
-	e.matcher = &entryMatcher{regex: p, passes: simplePasses}
+	e.matcher = &entryMatcher{regex: p}
+	if !p.backtracks {
+		e.matcher.passes = simplePasses
+	}
 }
 
 // anchor returns the pattern that the regex of a route's path stands for.

@@ -85,6 +85,9 @@ const (
 	enginePasses = 10
 )
 
+// stepBytes is the price of a step of backtracking, in bytes of a pass. So "~/(?!img)" costs nothing on a long path.
+const stepBytes = 8
+
 // sortKey is a 128-bit value that orders routes of equal priority.
 type sortKey struct{ high, low uint64 }
 

@@ -16,6 +16,8 @@ type pathRegex struct {
 	source string
 	names  []string
 	simple *simpleRegex
+	// backtracks is set if the regex needs the backtracking engine, which counts its steps.
+	backtracks bool
 	// excludesLetters is set if the regex may match a path, and not its lower case.
 	excludesLetters bool
 	engine          atomic.Pointer[schema.Regex]
@@ -29,6 +31,7 @@ func newPathRegex(source string) (*pathRegex, error) {
 		return nil, err
 	}
 	p := &pathRegex{source: source, names: regex.Names(), simple: newSimpleRegex(source), excludesLetters: hasExclusion(source)}
+	p.backtracks = regex.Linear() == nil
 	if p.simple == nil {
 		p.engine.Store(regex)
 	}
@@ -60,6 +63,12 @@ func (p *pathRegex) match(q *Request) (bool, error) {
 		if ok, decided := p.simple.match(q.Path, nil); decided {
 			return ok, nil
 		}
+	}
+	if p.backtracks {
+		before := q.budget.Spent()
+		ok, err := p.regex().Test(q.Path, &q.budget)
+		q.Passes = max(q.Passes, stepBytes*(q.budget.Spent()-before)/max(len(q.Path), 1))
+		return ok, err
 	}
 	if q.IsReading && !p.mayMatch(q.Path) {
 		return false, nil
