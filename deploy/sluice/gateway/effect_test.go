@@ -291,9 +291,9 @@ func TestEffectOfNewRollout(t *testing.T) {
 func TestEffectOfWriteNamesTheProblemsThatItCausesElsewhere(t *testing.T) {
 	g := startConnectedGateway(t)
 	g.create(`/services {"name":"s","host":"h"}`, `/services/s/routes {"name":"r","paths":["/a"],"methods":["POST"]}`,
-		`/routes/r/plugins {"name":"key-auth","instance_name":"keys"}`, `/routes/r/plugins {"name":"acl","config":{"allow":["g"]}}`)
+		`/routes/r/plugins {"name":"key-auth","instance_name":"keys"}`, `/routes/r/plugins {"name":"acl","config":{"allow":["g"]}}`, `/routes {"paths":["/"]}`)
 	for _, c := range []struct{ write, want string }{
-		{`POST /plugins {"name":"cors"}`, "OPTIONS"},
+		{`POST /services/s/plugins {"name":"cors"}`, "OPTIONS"},
 		{`DELETE /plugins/keys`, "authentication"},
 	} {
 		got := g.effectOfWrite(rootToken, c.write)["X-Sluice-Warning"]
