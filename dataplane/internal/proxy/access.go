@@ -44,9 +44,12 @@ func (rc *requestContext) runAccessPhase() {
 	}
 	rc.endAccess()
 	if rc.traced {
-		rc.listRespondersLast(rc.route.Chain, rc.observer.MoveLast)
+		rc.orderTrace()
 	}
 }
+
+//go:noinline
+func (rc *requestContext) orderTrace() { rc.listRespondersLast(rc.route.Chain, rc.observer.MoveLast) }
 
 // endAccess runs what waits for the route's guards: those of other readings, the phase Serve, and the caches.
 func (rc *requestContext) endAccess() {
@@ -62,23 +65,29 @@ func (rc *requestContext) endAccess() {
 
 func (rc *requestContext) runChain() {
 	steps := rc.route.Chain.Steps
-	awaitsLogins := rc.awaitsLogins()
-	if rc.lineage.HasParent() || rc.verdicts.IsRewound() || awaitsLogins {
-		n := subrequest.AuthenticationSteps(steps)
-		rc.runAccessSteps(steps[:n])
-		rc.verdicts.Rejoin(rc.x)
-		steps = steps[n:]
-	}
-	if rc.lineage.HasParent() {
-		rc.lineage.InheritCaller(rc.x)
-	}
-	if awaitsLogins {
-		rc.runReadingGuards(afterLogins)
+	if rc.lineage.HasParent() || rc.verdicts.IsRewound() || rc.awaitsLogins() {
+		steps = rc.runLogins(steps)
 	}
 	rc.runAccessSteps(steps)
 	if rc.route.Chain.Ordered {
 		plan.SortByPriority(rc.plugins)
 	}
+}
+
+// runLogins runs the steps up to the last login and what must directly follow them, and returns the other steps.
+//
+//go:noinline
+func (rc *requestContext) runLogins(steps []plan.Step) []plan.Step {
+	n := subrequest.AuthenticationSteps(steps)
+	rc.runAccessSteps(steps[:n])
+	rc.verdicts.Rejoin(rc.x)
+	if rc.lineage.HasParent() {
+		rc.lineage.InheritCaller(rc.x)
+	}
+	if rc.awaitsLogins() {
+		rc.runReadingGuards(afterLogins)
+	}
+	return steps[n:]
 }
 
 //go:noinline
