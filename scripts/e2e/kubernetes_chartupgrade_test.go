@@ -145,6 +145,16 @@ func checkUpgradesFrom(t *testing.T, released string) {
 		r.checkControlPlane()
 	})
 
+	scenario("control plane first", func(r *chartRelease) {
+		const wantTags = `test "$(kubectl get deployments,statefulsets -o jsonpath='{..containers[*].image}' | xargs -n1 basename | sort | xargs)" = %q`
+		r.upgrade(released, "--set-string image.tag=old")
+		defer r.startTraffic()()
+		r.upgrade(currentChart, "--reuse-values --set-string image.tag=new,image.tags.dataplane=old")
+		r.run(wantTags, "controlplane:new dataplane:old")
+		r.upgrade(currentChart, "--reuse-values --set-string image.tags.dataplane=")
+		r.run(wantTags, "controlplane:new dataplane:new")
+	})
+
 	scenario("single", func(r *chartRelease) {
 		for _, chart := range []string{released, currentChart, released} {
 			r.upgrade(chart, "--set mode=single,dataPlane.drainSeconds=1")
