@@ -3,6 +3,7 @@ package proxy_test
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"path"
@@ -85,9 +86,7 @@ func (g *secureGateway) checkNoEffect(t *testing.T, guard string, d plugintest.D
 		switch responder {
 		case mcpListener:
 			request.Headers = map[string]string{"Mcp-Protocol-Version": "2025-06-18"}
-			for name, value := range d.Denied.Headers {
-				request.Headers[name] = value
-			}
+			maps.Copy(request.Headers, d.Denied.Headers)
 		case aiProxy:
 			if request.Path != "" || request.Body != "" {
 				continue
