@@ -37,7 +37,7 @@ install_tool() {
   fi
   PATH=$tools/$name:$PATH
 }
-install_tool github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+install_tool github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 install_tool github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
 GOTOOLCHAIN=$(scripts/toolchain.sh)
