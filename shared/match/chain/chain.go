@@ -70,6 +70,14 @@ func (p Position) Runs(stage Stage) bool {
 	return stage <= Exception
 }
 
+// Turn returns the part of the phase Serve for which the step's config of a stage waits, or 0 if it acts at once.
+func (p Position) Turn(stage Stage) Stage {
+	if stage.Responds() && !p.ServesAtOnce {
+		return stage
+	}
+	return 0
+}
+
 // Resolve returns the chain of a place. It ignores the configs that do not apply there.
 func Resolve[T any](at Place, configs []*Config[T]) Chain[T] {
 	c := Chain[T]{Steps: Select(at, configs)}
@@ -131,8 +139,13 @@ func appendStep[T any](steps []Step[T], configs []*Config[T], logOnly bool) []St
 func (s *Step[T]) Authenticates() bool { return s.Base != nil && pluginset.Authenticates(s.Plugin) }
 
 // RespondsLast reports whether the step's base config waits for the phase Serve.
-func (s *Step[T]) RespondsLast() bool {
-	return s.Base != nil && s.Base.Stage.Responds() && !s.ServesAtOnce
+func (s *Step[T]) RespondsLast() bool { return s.baseTurn() != 0 }
+
+func (s *Step[T]) baseTurn() Stage {
+	if s.Base == nil {
+		return 0
+	}
+	return s.Turn(s.Base.Stage)
 }
 
 // Listed returns one step for each name, in the order in which the base configs decide or respond. A trace has the same order.
@@ -148,13 +161,7 @@ func (c *Chain[T]) Listed() (list []Step[T]) {
 		}
 	}
 
-	rank := func(s Step[T]) Stage {
-		if s.RespondsLast() {
-			return s.Base.Stage
-		}
-		return 0
-	}
-	slices.SortStableFunc(list, func(a, b Step[T]) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortStableFunc(list, func(a, b Step[T]) int { return cmp.Compare(a.baseTurn(), b.baseTurn()) })
 	return list
 }
 

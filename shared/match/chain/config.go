@@ -120,6 +120,25 @@ type Place struct {
 	Traffic        Traffic
 }
 
+// Scopes returns those without a consumer or group whose configs may apply at the place, by falling precedence.
+func (at Place) Scopes() [4]entity.PluginScope {
+	return [4]entity.PluginScope{{Route: at.Route, Service: at.Service}, {Route: at.Route}, {Service: at.Service}, {}}
+}
+
+// AnyCaller stands for the ID of any consumer or group in a Config's scope.
+const AnyCaller = "any"
+
+// ForAnyCaller returns a scope with AnyCaller in place of its consumer and its group.
+func ForAnyCaller(s entity.PluginScope) entity.PluginScope {
+	if s.Consumer != "" {
+		s.Consumer = AnyCaller
+	}
+	if s.ConsumerGroup != "" {
+		s.ConsumerGroup = AnyCaller
+	}
+	return s
+}
+
 // AppliesAt reports whether the config can run at a place, for some caller.
 func (c *Config[T]) AppliesAt(at Place) bool {
 	s := c.Scope

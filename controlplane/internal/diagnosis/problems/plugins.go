@@ -89,7 +89,7 @@ func (x *index) loginAt(at place, own chain.Config[*summary], isLogin func(*summ
 
 // forAnyConsumer returns the config that a consumer would have in the same scope.
 func forAnyConsumer(c *chain.Config[*summary]) chain.Config[*summary] {
-	scope := entity.PluginScope{Route: c.Scope.Route, Service: c.Scope.Service, Consumer: "any"}
+	scope := entity.PluginScope{Route: c.Scope.Route, Service: c.Scope.Service, Consumer: chain.AnyCaller}
 	return chain.Config[*summary]{Plugin: c.Plugin, Scope: scope, LogOnly: c.LogOnly}
 }
 

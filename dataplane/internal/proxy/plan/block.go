@@ -290,7 +290,7 @@ func (c *Chain) indexAfterAccessControl() int {
 // overrides reports whether the chain has a config of e's plugin that takes precedence over e.
 func (c *Chain) overrides(e *entity.Plugin) bool {
 	return slices.ContainsFunc(c.Steps, func(s Step) bool {
-		return s.name == e.Name && s.Base != nil && scopeOf(s.Base.Entity).precedence() > scopeOf(e).precedence()
+		return s.name == e.Name && s.Base != nil && s.Base.Entity.Scope().Precedence() > e.Scope().Precedence()
 	})
 }
 

@@ -133,7 +133,7 @@ func (s *Step) For(p *Plan, consumer *entity.Consumer, groups []*entity.Consumer
 		return chosen
 	}
 	missing := s.omitted.forConsumer(p, consumer, groups)
-	if missing != nil && scopeOf(missing.Entity).precedence() >= scopeOf(chosen.Entity).precedence() {
+	if missing != nil && missing.Entity.Scope().Precedence() >= chosen.Entity.Scope().Precedence() {
 		return nil
 	}
 	return chosen
@@ -240,7 +240,7 @@ func (p *Plan) Overridden(r *Route, winner *Instance) (list []*Instance) {
 		if own, _ := s.configs.Get(winner.Entity.ID); s.logOnly || own != winner { // a log-only config overrides nothing
 			continue
 		}
-		for _, at := range baseScopes(r.Entity.ID, service) {
+		for _, at := range placeOf(r.Entity, service).Scopes() {
 			if i := s.atScope(at).base; i != nil && i != winner && !slices.Contains(list, i) {
 				list = append(list, i)
 			}

@@ -102,7 +102,7 @@ func (n *buildState) addServicesOfUpstreams(p *Plan, services map[string]struct{
 func (d *Draft) IdlePlugins() func(r *entity.Route, service string) []*entity.Plugin {
 	type place struct {
 		space string
-		scope scope
+		scope entity.PluginScope
 	}
 	configs := map[place][]*entity.Plugin{}
 	configsAt := func(at place) []*entity.Plugin {
@@ -113,7 +113,7 @@ func (d *Draft) IdlePlugins() func(r *entity.Route, service string) []*entity.Pl
 	}
 
 	return func(r *entity.Route, service string) (idle []*entity.Plugin) {
-		for _, at := range baseScopes(r.ID, service) {
+		for _, at := range placeOf(r, service).Scopes() {
 			for _, e := range configsAt(place{r.WorkspaceID, at}) {
 				runs := e.Enabled && chain.TrafficOfPlugin(e.Protocols)&chain.TrafficOfRoute(r.Protocols) != 0
 				if !runs && !slices.Contains(idle, e) {
@@ -126,19 +126,19 @@ func (d *Draft) IdlePlugins() func(r *entity.Route, service string) []*entity.Pl
 	}
 }
 
-// configsAt returns the plugin configs that have one of the baseScopes, whether or not they run.
-func (p *Plan) configsAt(space string, at scope) (list []*entity.Plugin) {
+// configsAt returns the plugin configs that have one of chain.Place.Scopes, whether or not they run.
+func (p *Plan) configsAt(space string, at entity.PluginScope) (list []*entity.Plugin) {
 	switch {
-	case at.route != "":
-		list = entitiesReferringTo[entity.Plugin](p, "plugins", "route", at.route)
-	case at.service != "":
-		list = entitiesReferringTo[entity.Plugin](p, "plugins", "service", at.service)
+	case at.Route != "":
+		list = entitiesReferringTo[entity.Plugin](p, "plugins", "route", at.Route)
+	case at.Service != "":
+		list = entitiesReferringTo[entity.Plugin](p, "plugins", "service", at.Service)
 	default:
 		for _, e := range p.globalConfigs.All {
 			list = append(list, e)
 		}
 	}
-	return slices.DeleteFunc(list, func(e *entity.Plugin) bool { return scopeOf(e) != at || p.workspaceOf("plugins", e.ID) != space })
+	return slices.DeleteFunc(list, func(e *entity.Plugin) bool { return e.Scope() != at || p.workspaceOf("plugins", e.ID) != space })
 }
 
 // ConfiguredUpstream returns the entities of an upstream and its targets, or nil. Unlike UpstreamIn, it

@@ -108,7 +108,7 @@ func (r *Route) IsHTTPSOnly() bool { return r.HTTPS && !r.HTTP }
 // isGlobal reports whether the step's guards name no route and no service.
 func (s *Step) isGlobal() bool {
 	isPlaced := func(o override) bool { return o.level != everywhere }
-	hasPlacedBase := s.GuardBase() != nil && scopeOf(s.Base.Entity) != scope{}
+	hasPlacedBase := s.GuardBase() != nil && s.Base.Entity.Scope() != entity.PluginScope{}
 	return s.name != blockerPlugin && !hasPlacedBase && !slices.ContainsFunc(s.overrides, isPlaced)
 }
 

@@ -96,7 +96,7 @@ func (p *Plan) HeldBack() (list []config.Held, unready *config.Held) {
 		e := h.Held
 		m := h.missing
 		inDefaultWorkspace := m != nil && (m.space == "" || m.everywhere)
-		global := inDefaultWorkspace && m.required && scopeOf(m.entity) == scope{}
+		global := inDefaultWorkspace && m.required && m.entity.Scope() == entity.PluginScope{}
 		if blocking[key] || global {
 			e.Outcome = config.Blocking
 		}

@@ -60,7 +60,7 @@ func (p *Plan) updateGlobalConfigs(changes []change) {
 	edit := p.globalConfigs.Edit()
 	for _, c := range changes {
 		e, _ := c.value.(*entity.Plugin)
-		if e != nil && scopeOf(e) == (scope{}) {
+		if e != nil && e.Scope() == (entity.PluginScope{}) {
 			edit.Set(c.id, e)
 		} else {
 			edit.Delete(c.id)
@@ -192,7 +192,7 @@ func (b *Builder) buildPhases(i *Instance) *failure {
 
 // samePlacement reports whether two versions of a config are for the same plugin, mode and traffic.
 func samePlacement(a, b *entity.Plugin) bool {
-	return a.Name == b.Name && a.LogOnly == b.LogOnly && scopeOf(a) == scopeOf(b) && slices.Equal(a.Protocols, b.Protocols)
+	return a.Name == b.Name && a.LogOnly == b.LogOnly && a.Scope() == b.Scope() && slices.Equal(a.Protocols, b.Protocols)
 }
 
 // appliesTo reports whether a plugin config lists any protocol of the given kind of traffic.
@@ -205,5 +205,5 @@ func appliesTo(e *entity.Plugin, traffic trafficKind) bool {
 }
 
 func sameConfig(a, b *entity.Plugin) bool {
-	return a.Name == b.Name && a.LogOnly == b.LogOnly && scopeOf(a) == scopeOf(b) && bytes.Equal(a.Config, b.Config)
+	return a.Name == b.Name && a.LogOnly == b.LogOnly && a.Scope() == b.Scope() && bytes.Equal(a.Config, b.Config)
 }

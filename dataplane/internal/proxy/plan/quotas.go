@@ -103,24 +103,24 @@ func (p *Plan) limitersOf(q QuotaQuery, groups []*entity.ConsumerGroup) (configs
 		if i.Workspace != q.Workspace || i.env == nil || i.env.Limiter() == nil {
 			continue
 		}
-		at := scopeOf(i.Entity)
-		_, isMember := groupOrder[at.group]
-		viaGroup := isMember && at.consumer == ""
-		direct := at.group == "" && (at.consumer == "" || at.consumer == q.Consumer)
+		at := i.Entity.Scope()
+		_, isMember := groupOrder[at.ConsumerGroup]
+		viaGroup := isMember && at.Consumer == ""
+		direct := at.ConsumerGroup == "" && (at.Consumer == "" || at.Consumer == q.Consumer)
 		if viaGroup || direct {
 			configs = append(configs, i)
 		}
 	}
 
 	slices.SortFunc(configs, func(i, j *Instance) int {
-		a, b := scopeOf(i.Entity), scopeOf(j.Entity)
-		return cmp.Or(cmp.Compare(b.precedence(), a.precedence()), groupOrder[a.group]-groupOrder[b.group], cmp.Compare(i.Entity.ID, j.Entity.ID))
+		a, b := i.Entity.Scope(), j.Entity.Scope()
+		return cmp.Or(cmp.Compare(b.Precedence(), a.Precedence()), groupOrder[a.ConsumerGroup]-groupOrder[b.ConsumerGroup], cmp.Compare(i.Entity.ID, j.Entity.ID))
 	})
 	return configs
 }
 
 func isPerConsumer(i *Instance) bool {
-	return scopeOf(i.Entity).isPerConsumer()
+	return i.Entity.Scope().IsPerConsumer()
 }
 
 // configsBeforeLogin returns the general configs that some route runs before the consumer is known. It returns nil
@@ -145,15 +145,15 @@ func (p *Plan) configsBeforeLogin(limiters []*Instance) map[*Instance]bool {
 
 // covers reports whether the routes of one config include all those of another.
 func (p *Plan) covers(wide, narrow *Instance) bool {
-	w := scopeOf(wide.Entity)
-	n := scopeOf(narrow.Entity)
-	if w.route != "" && w.route != n.route {
+	w := wide.Entity.Scope()
+	n := narrow.Entity.Scope()
+	if w.Route != "" && w.Route != n.Route {
 		return false
 	}
-	if w.service == "" || w.service == n.service {
+	if w.Service == "" || w.Service == n.Service {
 		return true
 	}
-	return n.service == "" && p.HasRoute(n.route, w.service)
+	return n.Service == "" && p.HasRoute(n.Route, w.Service)
 }
 
 func describeReplaced(x *pdk.Exchange, i *Instance) ReplacedLimiter {

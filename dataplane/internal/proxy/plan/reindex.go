@@ -114,8 +114,8 @@ func (n *buildState) updatedSubset(p *Plan, set cow.Map[*Instance], isMember fun
 // keepsChains reports whether the routes' chains stay as they are although a plugin config of a consumer or group
 // comes, changes or goes. e is its version in the given plan, which is n.from or p.
 func (n *buildState) keepsChains(p, version *Plan, e *entity.Plugin) bool {
-	at := scopeOf(e)
-	if !at.isPerConsumer() || n.b.draft || n.b.options.Filters.Has(e.Name) {
+	at := e.Scope()
+	if !at.IsPerConsumer() || n.b.draft || n.b.options.Filters.Has(e.Name) {
 		return false
 	}
 

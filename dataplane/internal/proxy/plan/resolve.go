@@ -21,18 +21,15 @@ type chainKey struct {
 func (p *Plan) chainOf(r *Route, service string) *Chain {
 	list := p.scopesOf(r.Workspace, trafficKindOf(r.Entity))
 	at := placeOf(r.Entity, service)
-	own := false
-	for _, s := range list {
-		if s.atScope(scope{route: at.Route}) != noConfigs || s.atScope(scope{route: at.Route, service: service}) != noConfigs {
-			return resolveChain(list, at)
-		}
-		if service != "" && s.atScope(scope{service: service}) != noConfigs {
-			own = true
-		}
+	isNamed := func(where entity.PluginScope) bool {
+		return slices.ContainsFunc(list, func(s *scopeIndex) bool { return s.atScope(where) != noConfigs })
+	}
+	if isNamed(entity.PluginScope{Route: r.Entity.ID}) || isNamed(entity.PluginScope{Route: r.Entity.ID, Service: service}) {
+		return resolveChain(list, at)
 	}
 
 	at.Route = ""
-	if !own {
+	if !isNamed(entity.PluginScope{Service: service}) {
 		at.Service = ""
 	}
 
@@ -80,21 +77,20 @@ func resolveGlobal(list []*scopeIndex, traffic chain.Traffic) Chain {
 // appendConfigs appends the configs of the index that may apply at a place. One config stands for all that
 // consumers have on a route or service, and one for those of groups.
 func (s *scopeIndex) appendConfigs(list []*chain.Config[*Instance], at chain.Place) []*chain.Config[*Instance] {
-	for _, where := range baseScopes(at.Route, at.Service) {
+	for _, where := range at.Scopes() {
 		configs := s.atScope(where)
 		if base := configs.base; base != nil && base.IsLogOnly() == s.logOnly {
 			list = append(list, base.config)
 		}
 
-		addOverride := func(consumer, group string) {
-			scope := entity.PluginScope{Route: where.route, Service: where.service, Consumer: consumer, ConsumerGroup: group}
+		addOverride := func(scope entity.PluginScope) {
 			list = append(list, &chain.Config[*Instance]{Plugin: s.plugin, Scope: scope, LogOnly: s.logOnly, Traffic: at.Traffic})
 		}
 		if configs.consumers.Len() > 0 {
-			addOverride("any", "")
+			addOverride(entity.PluginScope{Route: where.Route, Service: where.Service, Consumer: chain.AnyCaller})
 		}
 		if configs.groups.Len() > 0 {
-			addOverride("", "any")
+			addOverride(entity.PluginScope{Route: where.Route, Service: where.Service, ConsumerGroup: chain.AnyCaller})
 		}
 	}
 	return list
@@ -107,8 +103,7 @@ func (s *scopeIndex) compile(from *chain.Step[*Instance]) Step {
 		step.Base = from.Base.Value
 	}
 	for _, c := range from.Overrides {
-		where := scope{route: c.Scope.Route, service: c.Scope.Service}
-		step.overrides = append(step.overrides, override{where.place(), c.Scope.ConsumerGroup != ""})
+		step.overrides = append(step.overrides, override{placeOfScope(c.Scope), c.Scope.ConsumerGroup != ""})
 	}
 	step.overrides = slices.Compact(step.overrides)
 	return step

@@ -10,26 +10,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// scope holds the ids of the entities that a config is attached to; "" means unset.
-type scope struct{ route, service, consumer, group string }
-
-func scopeOf(e *entity.Plugin) scope {
-	return scope{entity.RefID(e.Route), entity.RefID(e.Service), entity.RefID(e.Consumer), entity.RefID(e.ConsumerGroup)}
-}
-
-// precedence is higher for the config that wins. One that is scoped to both a consumer and a group never
-// applies, because lookups use only one of the two.
-func (s scope) precedence() int {
-	return entity.PluginScope{Service: s.service, Route: s.route, ConsumerGroup: s.group, Consumer: s.consumer}.Precedence()
-}
-
-func (s scope) isPerConsumer() bool { return s.consumer != "" || s.group != "" }
-
-// baseScopes returns the scopes without a consumer or group that cover a route and service, by precedence.
-func baseScopes(route, service string) [4]scope {
-	return [4]scope{{route: route, service: service}, {route: route}, {service: service}, {}}
-}
-
 // A place is a scope without its consumer and group. Routes and services may have the same ids, so each level has
 // its own keys.
 type place struct {
@@ -47,14 +27,14 @@ const (
 	numPlaceLevels
 )
 
-func (s scope) place() place {
+func placeOfScope(s entity.PluginScope) place {
 	switch {
-	case s.route != "" && s.service != "":
-		return place{onRouteAndService, s.route + "/" + s.service}
-	case s.route != "":
-		return place{onRoute, s.route}
-	case s.service != "":
-		return place{onService, s.service}
+	case s.Route != "" && s.Service != "":
+		return place{onRouteAndService, s.Route + "/" + s.Service}
+	case s.Route != "":
+		return place{onRoute, s.Route}
+	case s.Service != "":
+		return place{onService, s.Service}
 	}
 	return place{}
 }
@@ -101,11 +81,11 @@ func (s *scopeIndex) at(where place) *placedConfigs {
 }
 
 // atScope is like at, but builds no key for a level that is empty.
-func (s *scopeIndex) atScope(at scope) *placedConfigs {
-	if at.route != "" && at.service != "" && s.places[onRouteAndService].Len() == 0 {
+func (s *scopeIndex) atScope(at entity.PluginScope) *placedConfigs {
+	if at.Route != "" && at.Service != "" && s.places[onRouteAndService].Len() == 0 {
 		return noConfigs
 	}
-	return s.at(at.place())
+	return s.at(placeOfScope(at))
 }
 
 // with returns a copy of the index without the removed configs, which it must have, and with the added ones.
@@ -158,18 +138,18 @@ type placeEdit struct {
 }
 
 // set stores a config, or with nil removes it. It reports whether the scope had one.
-func (e *placeEdit) set(at scope, i *Instance) (had bool) {
+func (e *placeEdit) set(at entity.PluginScope, i *Instance) (had bool) {
 	byID := e.consumers
-	id := at.consumer
+	id := at.Consumer
 	switch {
-	case !at.isPerConsumer():
+	case !at.IsPerConsumer():
 		had = e.base != nil
 		e.base = i
 		return had
-	case at.consumer == "":
+	case at.Consumer == "":
 		byID = e.groups
-		id = at.group
-	case at.group != "":
+		id = at.ConsumerGroup
+	case at.ConsumerGroup != "":
 		return false
 	}
 
@@ -185,8 +165,8 @@ func (e *placeEdit) set(at scope, i *Instance) (had bool) {
 // updatePlaces changes an index that is not shared yet.
 func (s *scopeIndex) updatePlaces(removed, added []*Instance) {
 	edits := map[place]*placeEdit{}
-	set := func(at scope, i *Instance) bool {
-		where := at.place()
+	set := func(at entity.PluginScope, i *Instance) bool {
+		where := placeOfScope(at)
 		if edits[where] == nil {
 			old := s.at(where)
 			edits[where] = &placeEdit{old.base, old.consumers.Edit(), old.groups.Edit()}
@@ -195,10 +175,10 @@ func (s *scopeIndex) updatePlaces(removed, added []*Instance) {
 	}
 
 	for _, i := range removed {
-		set(scopeOf(i.Entity), nil)
+		set(i.Entity.Scope(), nil)
 	}
 	for _, i := range added {
-		if set(scopeOf(i.Entity), i) {
+		if set(i.Entity.Scope(), i) {
 			s.hasShadowed = true
 		}
 	}
@@ -236,6 +216,6 @@ func (o override) configsIn(s *scopeIndex) cow.Map[*Instance] {
 
 // hasOverridesLike reports whether the index has any consumer's config at the place of at or, if at has no consumer,
 // any group's config there. s may be nil.
-func (s *scopeIndex) hasOverridesLike(at scope) bool {
-	return override{place: at.place(), byGroup: at.consumer == ""}.configsIn(s).Len() > 0
+func (s *scopeIndex) hasOverridesLike(at entity.PluginScope) bool {
+	return override{place: placeOfScope(at), byGroup: at.Consumer == ""}.configsIn(s).Len() > 0
 }

@@ -24,7 +24,7 @@ func (c *Chain) FirstLogin() int {
 // RespondsLast reports whether a config waits for the phase Serve on this chain.
 func (c *Chain) RespondsLast(i *Instance) bool {
 	at := slices.IndexFunc(c.Steps, func(s Step) bool { return s.plugin == i.Plugin && s.Runs(i.Stage) })
-	return i.Stage.Responds() && at >= 0 && !c.Steps[at].ServesAtOnce
+	return at >= 0 && c.Steps[at].Turn(i.Stage) != 0
 }
 
 // EarlyChoices holds what the early visits of one request have selected. It can be reused.

@@ -206,10 +206,12 @@ func (o *orderingIndex) cycleOnAnyRoute(own orderedPlugin) []string {
 			if pairs > maxRouteServicePairs {
 				return nil // stop checking; if there is a cycle, data planes fall back to plugin priorities
 			}
-			at := entity.PluginScope{Route: route, Service: service}
-			others := slices.Concat(o.byScope[at],
-				o.byScope[entity.PluginScope{Route: route}], o.byScope[entity.PluginScope{Service: service}], o.byScope[entity.PluginScope{}])
-			if cycle := findCycle(at, own, others); cycle != nil {
+			var others []orderedPlugin
+			scopes := chain.Place{Route: route, Service: service}.Scopes()
+			for _, scope := range scopes {
+				others = append(others, o.byScope[scope]...)
+			}
+			if cycle := findCycle(scopes[0], own, others); cycle != nil {
 				return cycle
 			}
 		}
