@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/pdk"
-	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 	"github.com/sluice-gateway/sluice/shared/secrets/flow"
 )
@@ -66,16 +66,19 @@ func (s *exposureSearch) add(m *member, effect, state string) {
 
 // mayRunFirst reports whether a plugin may run before the others, whatever their priorities.
 func (m *member) mayRunFirst(others []*member) bool {
-	reordered := len(m.before) > 0 || slices.ContainsFunc(others, func(q *member) bool { return slices.Contains(q.after, m.name) })
+	reordered := m.movesUp(m.name) || slices.ContainsFunc(others, func(q *member) bool { return q.movesUp(m.name) })
 	return reordered || m.bundled == nil || len(stringsAt(m.fields, "config.rewrite")) > 0
 }
 
 // mayFollow reports whether a bundled plugin may see the request after another one has run, if no ordering moves that one.
-// It must hold in every chain, so it ignores that a stage can move a guard up: any ordering that names the guard undoes that.
 func (m *member) mayFollow(other *member) bool {
-	takesRequest := m.bundled.Traits.RedirectsClient || m.bundled.CallsRoutes
-	waitsForOther := m.config.Stage.Responds() && (!takesRequest || chain.RunsBeforeResponse(other.bundled, m.bundled))
-	return waitsForOther || pluginset.ByPriority(m.bundled, other.bundled) >= 0
+	const anyTraffic = chain.Requests | chain.WebSockets | chain.Streams
+	first := &pluginConfig{Plugin: other.bundled, Stage: other.config.Stage, Traffic: anyTraffic}
+	// Any ordering that names a guard keeps a stage from moving it up, so the result must hold with one.
+	second := &pluginConfig{Plugin: m.bundled, Stage: m.config.Stage, Traffic: anyTraffic, Ordering: &entity.Ordering{}}
+
+	pair := chain.Resolve(chain.Place{Traffic: anyTraffic}, []*pluginConfig{first, second})
+	return pair.MayPrecede(first, second)
 }
 
 func (s *exposureSearch) followPlugins(others []*member, inSubrequest bool) {

@@ -33,12 +33,14 @@ const (
 	operatorSecret = `"name":"post-function","config":{"access":["kong.service.request.set_header('K', os.getenv('K'))"]}`
 	operatorToken  = `"name":"upstream-oauth","config":{"oauth":{"client_secret":"{vault://env/k}"}}`
 	operatorLambda = `"name":"aws-lambda","config":{"aws_key":"k","aws_secret":"{vault://env/k}"}`
+	operatorLog    = `"name":"http-log","config":{"http_endpoint":"{vault://env/url}"}`
 	tenantLambda   = `"name":"aws-lambda","config":{"aws_key":"k","aws_secret":"s","aws_region":"eu-west-1","function_name":"f"}`
 )
 
 func TestRisksFollowTheOrderOfTheChain(t *testing.T) {
 	t.Parallel()
-	const beforeLog = `,"ordering":{"before":{"access":["file-log"]}}`
+	before := func(name string) string { return `,"ordering":{"before":{"access":["` + name + `"]}}` }
+	beforeLog := before("file-log")
 	const afterLambda = `"name":"prometheus","ordering":{"after":{"access":["aws-lambda"]}}`
 
 	for _, c := range []struct {
@@ -56,11 +58,20 @@ func TestRisksFollowTheOrderOfTheChain(t *testing.T) {
 
 		{"a function waits for a check", []string{operatorCheck, tenantLambda}, ""},
 		{"unless it has an ordering", []string{operatorCheck, tenantLambda + beforeLog}, precedes},
-		{"or another ordering names it", []string{operatorDenial, tenantLambda, afterLambda}, precedes},
-		{"a redirect with an ordering", []string{operatorDenial, `"name":"redirect"` + beforeLog}, precedes},
+		{"or another ordering names it", []string{operatorCheck, tenantLambda, afterLambda}, precedes},
+		{"a refusal has moved up further", []string{operatorDenial, tenantLambda, afterLambda}, ""},
+		{"unless an ordering holds it back", []string{operatorDenial, tenantLambda + before("request-termination")}, precedes},
+		{"a redirect with an ordering", []string{operatorCheck, `"name":"redirect"` + beforeLog}, precedes},
 		{"a mock before a function", []string{operatorLambda, `"name":"mocking","ordering":{"before":{"access":["post-function"]}}`}, precedes},
 		{"a transformer with an ordering responds to nothing", []string{operatorCheck, `"name":"request-transformer"` + beforeLog}, ""},
 		{"an ordering that only delays a function", []string{operatorCheck, tenantLambda + `,"ordering":{"after":{"access":["key-auth"]}}`}, ""},
+
+		{"through an operator's ordering", []string{operatorToken, operatorLog + before("cors"), `"name":"proxy-cache"` + before("http-log")}, precedes},
+		{"behind an operator's ordering", []string{operatorDenial + before("*"), `"name":"request-transformer"` + before("acl")}, ""},
+		{"a cycle undoes that", []string{operatorDenial + before("acl"), `"name":"acl"` + before("request-termination"), `"name":"request-transformer"`}, precedes},
+		{"a consumer's ordering has no effect", []string{operatorCheck, tenantLambda + beforeLog + `,"consumer":{"id":"c"}`}, ""},
+		{"nor has that of a stream", []string{operatorCheck, tenantLambda + beforeLog + `,"protocols":["tcp"]`}, ""},
+		{"before a custom plugin", []string{operatorDenial + before("*"), `"name":"request-transformer"` + before("own")}, precedes},
 	} {
 		var effects []string
 		for _, r := range risksOf(t, c.configs...) {

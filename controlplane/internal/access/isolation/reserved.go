@@ -78,6 +78,7 @@ func (w *Workspace) risks() risks {
 			t.findOverrides(p, found)
 		}
 	}
+	t.findReorderings(found)
 	return found
 }
 

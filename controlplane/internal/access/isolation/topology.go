@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-
-	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // topology indexes one state of a Workspace.
@@ -32,7 +30,7 @@ func (w *Workspace) topology() *topology {
 
 	for _, kind := range []string{kindPlugins, kindFilters, kindBackends, kindMirrors, kindTargets} {
 		for _, m := range w.members[kind] {
-			key := entityKey{kind, cmp.Or(m.route, m.service, schema.GetString(m.fields, "upstream.id"))}
+			key := entityKey{kind, m.parent()}
 			t.children[key] = append(t.children[key], m)
 		}
 	}

@@ -1,6 +1,7 @@
 package isolation
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -50,8 +51,11 @@ type member struct {
 	config  *chain.Config[*member]
 	sends   flow.Destination
 	access  flow.Access
-	// before and after are the names in the plugin's ordering.
-	before, after []string
+}
+
+// parent returns the ID of the member's route, service or upstream, or "".
+func (m *member) parent() string {
+	return cmp.Or(m.route, m.service, schema.GetString(m.fields, "upstream.id"))
 }
 
 func (m *member) String() string { return describe(m.entityKey, m.name) }
@@ -197,8 +201,6 @@ func (w *Workspace) classifyPlugin(s *schema.Schema, p *member) {
 	p.bundled = rules.Bundled(p.name)
 	p.config = chain.DescribeStored(p, p.bundled, p.fields)
 	p.access = rules.AccessOf(p.fields)
-	p.before = stringsAt(p.fields, "ordering.before."+entity.OrderedPhase)
-	p.after = stringsAt(p.fields, "ordering.after."+entity.OrderedPhase)
 	p.sends = flow.Nowhere
 	if p.reserved && !slices.Contains(stringsAt(p.fields, "tags"), flow.SharedTag) {
 		p.sends = rules.DestinationOf(p.fields, func(reference string) bool { return w.checkReference("", reference) != nil })
