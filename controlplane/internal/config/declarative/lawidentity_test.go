@@ -221,6 +221,7 @@ func TestIDThatOnlyTheHistoryKnowsIsRetired(t *testing.T) {
 func TestRenameThatDropsAGuardWarns(t *testing.T) {
 	const document = formatLine + "services: [{name: %s, host: h, plugins: [%s], routes: [{name: %s, paths: [/], plugins: [%s]}]}]"
 	const auth = "{name: key-auth}"
+	const forWebSockets = "{name: key-auth, protocols: [ws, wss]}"
 	for _, c := range []struct {
 		before, after []any
 		want          bool
@@ -229,6 +230,9 @@ func TestRenameThatDropsAGuardWarns(t *testing.T) {
 		{[]any{"a", auth, "r", ""}, []any{"b", auth, "r", ""}, false},
 		{[]any{"a", "", "r", auth}, []any{"a", "", "s", ""}, true},
 		{[]any{"a", "", "r", auth}, []any{"a", auth, "s", ""}, false},
+		// A config for other traffic neither takes over from a guard, nor hides one.
+		{[]any{"a", auth, "r", ""}, []any{"b", forWebSockets, "r", ""}, true},
+		{[]any{"a", auth, "r", forWebSockets}, []any{"b", "", "r", forWebSockets}, true},
 	} {
 		g := newGateway(t, nil)
 		g.apply(fmt.Sprintf(document, c.before...))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/denial"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -30,14 +31,17 @@ type guardKey struct {
 type guard struct {
 	subject
 
+	key guardKey
 	// verdict is a hash of its verdictFields and its stage, which a tag can change.
 	verdict model.Hash
 }
 
+type guardConfig = chain.Config[guard]
+
 // guardChanges collects what a change does to guards, and to what they apply to.
 type guardChanges struct {
 	// before and after hold the changed guards.
-	before, after map[guardKey]guard
+	before, after map[guardKey]*guardConfig
 	// created and deleted hold the entities that others can refer to.
 	created, deleted map[model.Ref]bool
 	routes           routeChanges
@@ -47,8 +51,8 @@ type guardChanges struct {
 
 func newGuardChanges() guardChanges {
 	return guardChanges{
-		before:  map[guardKey]guard{},
-		after:   map[guardKey]guard{},
+		before:  map[guardKey]*guardConfig{},
+		after:   map[guardKey]*guardConfig{},
 		created: map[model.Ref]bool{},
 		deleted: map[model.Ref]bool{},
 		routes:  routeChanges{created: map[model.Hash]routePlace{}, deleted: map[model.Hash]routePlace{}},
@@ -128,16 +132,23 @@ func (r *Reviewer) noteGuardChange(ref model.Ref, before, after []byte) {
 	}
 }
 
-func (r *Reviewer) addGuard(guards map[guardKey]guard, k *model.Kind, id string, body []byte) {
-	o, _ := schema.DecodeObject(body) // nil if it is absent
-	if r.denials.IsGuard(o) {
-		guards[guardKeyOf(o)] = guard{newSubject(k, id, o), verdictOf(r.view.Kinds, o)}
+func (r *Reviewer) addGuard(guards map[guardKey]*guardConfig, k *model.Kind, id string, body []byte) {
+	if g := guardOf(r.denials, k, id, body); g != nil {
+		guards[g.Value.key] = g
 	}
 }
 
-func verdictOf(kinds *model.Kinds, plugin schema.Object) model.Hash {
-	config := chain.DescribeStored(plugin, kinds.Bundled.ByName(schema.GetString(plugin, "name")), plugin)
-	return model.HashOf(fmt.Sprint(config.Stage), model.KeyOfFields(verdictFields, plugin))
+// guardOf returns nil if the plugin is absent, invalid or no guard.
+func guardOf(denials denial.Rules, k *model.Kind, id string, body []byte) *guardConfig {
+	o, _ := schema.DecodeObject(body)
+	if !denials.IsGuard(o) {
+		return nil
+	}
+
+	key := guardKeyOf(o)
+	c := chain.DescribeStored(guard{subject: newSubject(k, id, o), key: key}, denials.Kinds.Bundled.ByName(key.name), o)
+	c.Value.verdict = model.HashOf(fmt.Sprint(c.Stage), model.KeyOfFields(verdictFields, o))
+	return c
 }
 
 // reviewGuards notes each guard that stops running for requests that remain, or judges them differently.
@@ -148,9 +159,9 @@ func (r *Reviewer) reviewGuards(ctx context.Context) error {
 		switch {
 		case key.isScopedToAny(g.deleted): // its scope is deleted too; reviewRoutes covers the requests that move elsewhere
 		case !stays:
-			r.warn(g.before[key].subject, "no longer checks these requests, which lifts its denials")
-		case g.before[key].verdict != updated.verdict:
-			r.note(updated.subject, "changes an access rule")
+			r.warn(g.before[key].Value.subject, "no longer checks these requests, which lifts its denials")
+		case g.before[key].Value.verdict != updated.Value.verdict:
+			r.note(updated.Value.subject, "changes an access rule")
 		}
 	}
 
@@ -174,8 +185,8 @@ func (r *Reviewer) reviewGuards(ctx context.Context) error {
 }
 
 // sortedKeysOf returns the keys in the order of the guards' IDs.
-func sortedKeysOf(guards map[guardKey]guard) []guardKey {
-	return slices.SortedFunc(maps.Keys(guards), func(a, b guardKey) int { return strings.Compare(guards[a].ref.ID, guards[b].ref.ID) })
+func sortedKeysOf(guards map[guardKey]*guardConfig) []guardKey {
+	return slices.SortedFunc(maps.Keys(guards), func(a, b guardKey) int { return strings.Compare(guards[a].Value.ref.ID, guards[b].Value.ref.ID) })
 }
 
 // reviewOverrides notes each added guard that takes precedence over a stored one for some requests.
@@ -186,20 +197,21 @@ func (r *Reviewer) reviewOverrides(tx store.Tx, stored *storedGuards, added []gu
 			body, _ := tx.Get(model.Routes, key.Route) // it is not new
 			reach.Service = model.RefID(schema.Peek(body, "service"), "service")
 		}
-		if r.overrides(stored, reach, key.Precedence()) {
-			r.note(r.guards.after[key].subject, "changes an access rule: it replaces a less specific config")
+		if own := r.guards.after[key]; r.overrides(stored, reach, own) {
+			r.note(own.Value.subject, "changes an access rule: it replaces a less specific config")
 		}
 	}
 }
 
-// overrides reports whether a stored guard with a lower precedence remains, and applies to some requests in reach.
-func (r *Reviewer) overrides(stored *storedGuards, reach guardKey, precedence int) bool {
+// overrides reports whether own replaces a stored guard that remains, and applies to some requests in reach.
+func (r *Reviewer) overrides(stored *storedGuards, reach guardKey, own *guardConfig) bool {
+	isLower := func(other guardKey) bool { return own.Replaces(&guardConfig{Scope: other.PluginScope}) }
 	isOverridden := func(other guardKey) bool {
-		if !reach.overlaps(other) || other.Precedence() >= precedence || stored.find(other) == nil {
+		if !reach.overlaps(other) || !isLower(other) || stored.find(other) == nil {
 			return false
 		}
-		_, remains := r.verdictAfter(stored, other)
-		return remains
+		remaining := r.findAfter(stored, other)
+		return remaining != nil && remaining.Traffic&own.Traffic != 0
 	}
 
 	needsScan := false
@@ -208,23 +220,17 @@ func (r *Reviewer) overrides(stored *storedGuards, reach guardKey, precedence in
 		if !isOpen && isOverridden(other) {
 			return true
 		}
-		if isOpen && other.Precedence() < precedence {
+		if isOpen && isLower(other) {
 			needsScan = true
 		}
 	}
 	return needsScan && slices.ContainsFunc(stored.named(reach.workspace, reach.name), isOverridden)
 }
 
-// verdictAfter returns the verdict of the first of some guards that exists after the change.
-func (r *Reviewer) verdictAfter(stored *storedGuards, keys ...guardKey) (verdict model.Hash, exists bool) {
-	for _, key := range keys {
-		if written, isWritten := r.guards.after[key]; isWritten {
-			return written.verdict, true
-		}
-		_, changes := r.guards.before[key]
-		if found := stored.find(key); found != nil && !changes {
-			return found.verdict, true
-		}
+// findAfter returns the guard that has a key after the change, or nil.
+func (r *Reviewer) findAfter(stored *storedGuards, key guardKey) *guardConfig {
+	if written := r.guards.after[key]; written != nil || r.guards.before[key] != nil {
+		return written
 	}
-	return verdict, false
+	return stored.find(key)
 }

@@ -9,18 +9,23 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // This file reviews the changes that take requests out of a guard's scope.
 
 // routePlace is a route with its service.
-type routePlace struct{ workspace, route, name, service string }
+type routePlace struct {
+	chain.Place
+
+	workspace, name string
+}
 
 // routeMove is a route's requests before and after a change.
 type routeMove struct{ from, to routePlace }
 
-// routeChanges finds the routes that get another service, or whose conditions go to a new route.
+// routeChanges finds the routes that get another service or kind of traffic, or whose conditions go to a new route.
 type routeChanges struct {
 	moves []routeMove
 	// created and deleted are keyed by a hash of the workspace and the conditions.
@@ -35,14 +40,15 @@ func (c *routeChanges) note(id string, before, after []byte) {
 		c.created[newConditions] = to
 	case after == nil:
 		c.deleted[oldConditions] = from
-	case from.service != to.service:
+	case from.Place != to.Place:
 		c.moves = append(c.moves, routeMove{from, to})
 	}
 }
 
 func placeOf(id string, route []byte) (_ routePlace, conditions model.Hash) {
 	o, _ := schema.DecodeObject(route) // nil if it is absent
-	place := routePlace{schema.GetString(o, schema.WorkspaceID), id, schema.GetString(o, "name"), model.RefID(o, "service")}
+	at := chain.Place{Route: id, Service: model.RefID(o, "service"), Traffic: chain.TrafficOfStoredRoute(o)}
+	place := routePlace{at, schema.GetString(o, schema.WorkspaceID), schema.GetString(o, "name")}
 	return place, model.HashOf(place.workspace, model.KeyOfFields(strings.Fields(model.RouteConditions), o))
 }
 
@@ -53,39 +59,48 @@ func (c *routeChanges) allMoves() []routeMove {
 			moves = append(moves, routeMove{from, to})
 		}
 	}
-	slices.SortFunc(moves, func(a, b routeMove) int { return strings.Compare(a.to.route, b.to.route) })
+	slices.SortFunc(moves, func(a, b routeMove) int { return strings.Compare(a.to.Route, b.to.Route) })
 	return moves
 }
 
-// guardsAt returns the keys under which a guard like the given one applies to a route, the most specific first.
-func (p routePlace) guardsAt(like guardKey) (keys []guardKey) {
-	for _, scope := range [][2]string{{p.route, p.service}, {p.route, ""}, {"", p.service}, {"", ""}} {
-		like.Route = scope[0]
-		like.Service = scope[1]
-		keys = append(keys, like)
+// chosen returns the config that runs on a route, among the guards with the name, consumer and group of like, or nil.
+func (p routePlace) chosen(like guardKey, find func(guardKey) *guardConfig) *guardConfig {
+	var configs []*guardConfig
+	for _, scope := range p.Scopes() {
+		like.Route = scope.Route
+		like.Service = scope.Service
+		if c := find(like); c != nil {
+			configs = append(configs, c)
+		}
 	}
-	return keys
+
+	steps := chain.Select(p.Place, configs)
+	if len(steps) == 0 {
+		return nil
+	}
+	return append(steps[0].Overrides, steps[0].Base)[0]
 }
 
 // reviewRoutes reports each route whose requests lose a guard of their former route or service, or get another config of it.
 func (r *Reviewer) reviewRoutes(stored *storedGuards, moves []routeMove) {
+	findAfter := func(key guardKey) *guardConfig { return r.findAfter(stored, key) }
 	for _, move := range moves {
 		var lost, changed []string
-		for _, former := range slices.Concat(stored.scopedTo("route", move.from.route), stored.scopedTo("service", move.from.service)) {
-			key := former.key
-			verdict, remains := r.verdictAfter(stored, move.to.guardsAt(key)...)
-			if !stored.decides(key, move.from) || r.guards.deleted[model.Ref{Kind: model.Consumers, ID: key.Consumer}] {
+		for _, former := range slices.Concat(stored.scopedTo("route", move.from.Route), stored.scopedTo("service", move.from.Service)) {
+			key := former.Value.key
+			if move.from.chosen(key, stored.find) != former || r.guards.deleted[model.Ref{Kind: model.Consumers, ID: key.Consumer}] {
 				continue
 			}
-			switch {
-			case !remains:
+
+			switch next := move.to.chosen(key, findAfter); {
+			case next == nil:
 				lost = append(lost, key.name)
-			case verdict != former.verdict:
+			case next.Value.verdict != former.Value.verdict:
 				changed = append(changed, key.name)
 			}
 		}
 
-		route := subject{ref: model.Ref{Kind: model.Routes, ID: move.to.route}, name: move.to.name}
+		route := subject{ref: model.Ref{Kind: model.Routes, ID: move.to.Route}, name: move.to.name}
 		if len(lost) > 0 {
 			r.warnOfSort("route", route, "its requests no longer pass "+joinNames(lost)+", which lifts their denials")
 		}
@@ -93,16 +108,6 @@ func (r *Reviewer) reviewRoutes(stored *storedGuards, moves []routeMove) {
 			r.note(route, "changes an access rule: its requests get another config of "+joinNames(changed))
 		}
 	}
-}
-
-// decides reports whether a guard applies to a route, and no more specific config takes its place.
-func (s *storedGuards) decides(key guardKey, at routePlace) bool {
-	for _, candidate := range at.guardsAt(key) {
-		if s.find(candidate) != nil {
-			return candidate == key
-		}
-	}
-	return false
 }
 
 func joinNames(names []string) string {
@@ -144,7 +149,7 @@ func (r *Reviewer) reviewMemberships(tx store.Tx, stored *storedGuards) {
 		if r.guards.deleted[model.Ref{Kind: model.Consumers, ID: m.consumer}] {
 			continue
 		}
-		isInWorkspace := func(g *storedGuard) bool { return g.key.workspace == m.workspace }
+		isInWorkspace := func(g *guardConfig) bool { return g.Value.key.workspace == m.workspace }
 		if slices.ContainsFunc(stored.scopedTo("consumer_group", m.group), isInWorkspace) {
 			r.note(m.subject, text)
 		} else {

@@ -22,14 +22,9 @@ type storedGuards struct {
 	err error
 
 	// byID, byParent and byName cache the results of load, scopedTo and named.
-	byID     map[string]*storedGuard
-	byParent map[[2]string][]*storedGuard
+	byID     map[string]*guardConfig
+	byParent map[[2]string][]*guardConfig
 	byName   map[[2]string][]guardKey
-}
-
-type storedGuard struct {
-	key     guardKey
-	verdict model.Hash
 }
 
 func (r *Reviewer) newStoredGuards(tx store.Tx) *storedGuards {
@@ -37,14 +32,14 @@ func (r *Reviewer) newStoredGuards(tx store.Tx) *storedGuards {
 		tx:       tx,
 		plugins:  r.view.Kinds.ByName[model.Plugins],
 		denials:  r.denials,
-		byID:     map[string]*storedGuard{},
-		byParent: map[[2]string][]*storedGuard{},
+		byID:     map[string]*guardConfig{},
+		byParent: map[[2]string][]*guardConfig{},
 		byName:   map[[2]string][]guardKey{},
 	}
 }
 
 // load returns nil if the plugin is no guard.
-func (s *storedGuards) load(id string) *storedGuard {
+func (s *storedGuards) load(id string) *guardConfig {
 	found, known := s.byID[id]
 	if known {
 		return found
@@ -52,16 +47,13 @@ func (s *storedGuards) load(id string) *storedGuard {
 
 	body, err := s.tx.Get(model.Plugins, id)
 	s.err = cmp.Or(s.err, err)
-	o, _ := schema.DecodeObject(body) // an invalid body is no guard
-	if s.denials.IsGuard(o) {
-		found = &storedGuard{guardKeyOf(o), verdictOf(s.denials.Kinds, o)}
-	}
+	found = guardOf(s.denials, s.plugins, id, body)
 	s.byID[id] = found
 	return found
 }
 
 // find returns the guard with a key, or nil.
-func (s *storedGuards) find(key guardKey) *storedGuard {
+func (s *storedGuards) find(key guardKey) *guardConfig {
 	tuple, err := s.plugins.TupleKey(key.workspace, key.fields())
 	s.err = cmp.Or(s.err, err)
 
@@ -74,7 +66,7 @@ func (s *storedGuards) find(key guardKey) *storedGuard {
 }
 
 // scopedTo returns the guards whose field refers to parent. A guard with both a route and a service counts only for the route.
-func (s *storedGuards) scopedTo(field, parent string) []*storedGuard {
+func (s *storedGuards) scopedTo(field, parent string) []*guardConfig {
 	guards, known := s.byParent[[2]string{field, parent}]
 	if known {
 		return guards
@@ -84,7 +76,7 @@ func (s *storedGuards) scopedTo(field, parent string) []*storedGuard {
 	s.err = cmp.Or(s.err, err)
 	for _, id := range ids {
 		found := s.load(id)
-		if found != nil && (field != "service" || found.key.Route == "") {
+		if found != nil && (field != "service" || found.Scope.Route == "") {
 			guards = append(guards, found)
 		}
 	}
