@@ -13,7 +13,10 @@ import (
 //go:noinline
 func (s *Search) isUnclaimed(x *pdk.Exchange, route *plan.Route) bool {
 	path := x.Request.Path
-	if !isPlain(path) || s.others.MayTake(plan.AsSent, path) || hasOtherMethods(x) {
+	if !isPlain(path) {
+		return false
+	}
+	if s.others.MayTake(plan.AnyReading, path) && (s.others.MayTake(plan.AsSent, path) || hasOtherMethods(x)) {
 		return false
 	}
 	if s.forwarded == path {
