@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/auth"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -38,13 +39,13 @@ var pluginSchema = &schema.Schema{
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("allow").
 				Described("ACL groups to allow, by exact name. A consumer in none of them gets 403."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("deny").
-				Described("ACL groups whose members get 403. All other consumers pass."),
+				Described("ACL groups, consumer groups, and consumers by username, custom_id or ID, that get 403. All other consumers pass."),
 			schema.Field{Name: "hide_groups_header", Type: schema.Boolean, Default: false, Required: true}.
 				Described("Do not send the consumer's groups upstream."),
 			schema.Field{Name: "always_use_authenticated_groups", Type: schema.Boolean, Default: false, Required: true}.
 				Described("Use the groups from an authentication plugin even when the request has a consumer."),
 			schema.Field{Name: "include_consumer_groups", Type: schema.Boolean, Extra: true}.
-				Described("Also match the names of the consumer's consumer groups. Otherwise only its ACL groups count."),
+				Described("Count the consumer's consumer groups for allow, and send them upstream. Otherwise only its ACL groups count."),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("allow_when").AsUnsupported().AsExtra(),
 			schema.ArrayOf(schema.Field{Type: schema.String}).Named("deny_when").AsUnsupported().AsExtra(),
 		).With(schema.Public, "allow deny"),
@@ -162,6 +163,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		}
 		return x.WithReason(p.describeGroups(x, nil, external)).Fail(403, "You cannot consume this service")
 	}
+	if kind, name := p.deniedName(x); name != "" {
+		return x.WithReason(describeDeniedName(x, kind, name)).Fail(403, "You cannot consume this service")
+	}
 	hasDeniedDN := external && p.deniedDNs.containsAny(x.Groups)
 	if hasDeniedDN || p.isBlocked(groups) {
 		return x.WithReason(p.describeGroups(x, groups, external)).Fail(403, "You cannot consume this service")
@@ -174,6 +178,19 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 	p.setGroupsHeader(x, header, sent)
 	return nil
+}
+
+// deniedName returns the name of the consumer, or of one of its consumer groups, that deny lists, or "".
+func (p *plugin) deniedName(x *pdk.Exchange) (kind, name string) {
+	if len(p.Deny) == 0 {
+		return "", ""
+	}
+	for kind, name := range denial.ConsumerNames(x) {
+		if p.isListed(name) {
+			return kind, name
+		}
+	}
+	return "", ""
 }
 
 func (p *plugin) setGroupsHeader(x *pdk.Exchange, header string, groups []string) {

@@ -11,9 +11,8 @@ import (
 var denials = []trait.Denial{
 	{
 		Field: "config.deny",
-		Fix: "Repeat those groups in config.deny, with the same include_consumer_groups, or leave them out of config.allow. " +
-			"If this is intended, tag this config allow-replaced_denial.",
-		Read: readDenied,
+		Fix:   "Repeat those names in config.deny, or leave them out of config.allow. If this is intended, tag this config allow-replaced_denial.",
+		Read:  readDenied,
 	},
 	{
 		Field:  "config.allow",
@@ -26,14 +25,7 @@ var denials = []trait.Denial{
 // readDenied takes an allow list to keep the denial of all other groups. A consumer can be in an allowed group and in
 // a denied one, but a config cannot have both lists, so there would be nothing to advise.
 func readDenied(plugin schema.Object) trait.Denied {
-	groups := denial.Strings(schema.Get(plugin, "config.deny"))
-	if schema.Get(plugin, "config.include_consumer_groups") == true {
-		for _, group := range groups {
-			groups = append(groups, "consumer group\n"+group)
-		}
-	}
-
-	names := denial.Of(groups)
+	names := denial.Of(denial.Strings(schema.Get(plugin, "config.deny")))
 	names.Only = denial.Strings(schema.Get(plugin, "config.allow"))
 	slices.Sort(names.Only)
 	return names

@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/layout"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -12,11 +13,14 @@ var Hints = schema.Hints{
 	First:    layout.Paths("allow deny include_consumer_groups"),
 	Rules: []schema.Rule{
 		schema.NeedsConsumer(),
-		layout.ACLGroups("allow deny").Unless("include_consumer_groups").Unless("always_use_authenticated_groups"),
-		schema.RefersTo("allow deny", "acls.group", "consumer_groups.name").ConfusedWith("consumers.username").
+		layout.ACLGroups("allow").Unless("include_consumer_groups").Unless("always_use_authenticated_groups"),
+		schema.RefersTo("allow", "acls.group", "consumer_groups.name").ConfusedWith("consumers.username").
 			If("include_consumer_groups").Unless("always_use_authenticated_groups"),
+		// The lookalike leaves only the warning of another case: an ACL group need not have members yet.
+		schema.RefersTo("deny", "acls.group", "consumer_groups.name", "consumers.username").ConfusedWith("acls.group").
+			Unless("always_use_authenticated_groups"),
 		schema.DeniesBy("deny", "acls.group"),
-		schema.DeniesBy("deny", "consumer_groups.name").If("include_consumer_groups"),
+		denial.ByConsumerNames("deny"),
 		schema.Matches(schema.NameGroup, "allow deny"),
 	},
 }

@@ -37,3 +37,26 @@ func TestSimilarNamesStayApart(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyDenyMatchesEveryNameOfAConsumer(t *testing.T) {
+	view := pdktest.NewView(
+		pdktest.NewEntity(t, entity.ConsumerGroups, schema.Object{"id": goldID, "name": "gold"}),
+		pdktest.NewEntity(t, entity.GroupMembers, schema.Object{"consumer": schema.Object{"id": bobID}, "consumer_group": schema.Object{"id": goldID}}),
+	)
+	for name, isOwn := range map[string]bool{"bob": true, "1001": true, bobID: true, "gold": true, "Bob": false, "silver": false} {
+		for _, authenticatedGroups := range [][]string{nil, {"staff"}} {
+			for list, isRefused := range map[string]bool{"deny": isOwn, "allow": true} {
+				config := fmt.Sprintf(`{%q:[%q],"always_use_authenticated_groups":true}`, list, name)
+				p := pdktest.Build(t, pdktest.Options{Plugin: acl.Plugin, Config: config, View: view})
+				x := p.NewExchange(pdktest.Request{})
+				x.Authenticate(&entity.Consumer{ID: bobID, Username: "bob", CustomID: "1001"}, pdk.Credential{ID: "c"})
+				x.Groups = authenticatedGroups
+
+				r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
+				if (r.Status == 403) != isRefused {
+					t.Errorf("%s with the authenticated groups %q: got %d, want a refusal: %v", config, authenticatedGroups, r.Status, isRefused)
+				}
+			}
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/reason"
 )
 
@@ -15,6 +16,13 @@ func describeUnauthenticated(x *pdk.Exchange) string {
 		return "the request is not authenticated: it is a CORS preflight, and no cors plugin responded to it"
 	}
 	return "the request is not authenticated: no authentication plugin identified the caller before acl ran"
+}
+
+func describeDeniedName(x *pdk.Exchange, kind, name string) string {
+	if kind == denial.Group {
+		return reason.Format(&x.Text, "consumer is in a denied group: %v", name)
+	}
+	return reason.Format(&x.Text, "consumer is denied by its %v: %v", reason.Plain(kind), name)
 }
 
 // describeGroups returns the reason for refusing a caller. external is set if its groups come from an

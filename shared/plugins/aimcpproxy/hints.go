@@ -37,7 +37,7 @@ var Hints = schema.Hints{
 		schema.Ignored("server.tool_prefix").Unless("mode", "passthrough-listener").Because("only a passthrough-listener has a prefix"),
 		schema.Ignored("access_token_claim_field").Unless("acl_attribute_type", byToken),
 		// It has no clauses, because a deny list also matches the names that a listener's config chooses.
-		schema.DeniesBy(denyFields, "consumers.username", "consumers.custom_id", "consumer_groups.name"),
+		denial.ByConsumerNames(denyFields),
 		schema.Matches(schema.NameGroup, allowFields+" "+denyFields),
 		schema.Matches(schema.NameGroup, "tools.name server.tag"),
 		schema.Matches(schema.NamePathTemplate, "tools.path tools.answer_path"),

@@ -18,9 +18,6 @@ const (
 // byToken is the acl_attribute_type that matches a token's claim.
 const byToken = "oauth_access_token"
 
-// byUsername is the default consumer_identifier.
-const byUsername = "username"
-
 var pluginSchema = &schema.Schema{
 	Name: pluginName,
 	Fields: []schema.Field{

@@ -9,14 +9,16 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/internal/denial"
 	"github.com/sluice-gateway/sluice/shared/plugins/internal/idp"
 )
 
-// Kinds of subjects. byGroup is the name of a consumer group.
+// Kinds of subjects. byUsername is the default consumer_identifier, and byGroup the name of a consumer group.
 const (
-	byCustomID = "custom_id"
-	byID       = "consumer_id"
-	byGroup    = "consumer_group"
+	byUsername = denial.Username
+	byCustomID = denial.CustomID
+	byID       = denial.ID
+	byGroup    = denial.Group
 )
 
 // naming says by which names a config's rules know the caller.
@@ -91,15 +93,9 @@ func (n naming) appendNames(list []subject, x *pdk.Exchange) []subject {
 
 // appendConsumer appends all names of the consumer, so that a deny list matches whichever it has.
 func (n naming) appendConsumer(list []subject, x *pdk.Exchange) []subject {
-	if c := x.Consumer; c != nil {
-		list = append(list,
-			subject{kind: byUsername, name: c.Username, denyOnly: n.identifier != byUsername},
-			subject{kind: byCustomID, name: c.CustomID, denyOnly: n.identifier != byCustomID},
-			subject{kind: byID, name: c.ID, denyOnly: n.identifier != byID},
-		)
-	}
-	for _, g := range x.ConsumerGroups {
-		list = append(list, subject{kind: byGroup, name: g.Name, denyOnly: !n.groups})
+	for kind, name := range denial.ConsumerNames(x) {
+		mayAllow := kind == n.identifier || (kind == byGroup && n.groups)
+		list = append(list, subject{kind: kind, name: name, denyOnly: !mayAllow})
 	}
 	return list
 }
