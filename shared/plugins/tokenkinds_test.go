@@ -94,6 +94,9 @@ var providerTokens = []providerToken{
 	{name: "PingAM ID", verdict: admittedBySignature, claims: `"tokenName":"id_token","tokenType":"JWTToken"`},
 	// Standards and variations
 	{name: "RFC 9068", typ: "application/at+JWT", claims: `"nonce":"n"`, reply: `"client_id":"app"`},
+	{name: "RFC 9449", verdict: admittedNever, typ: "at+jwt", claims: `"cnf":{"jkt":"k"}`, reply: `"token_type":"DPoP"`},
+	{name: "RFC 9449, opaque", verdict: admittedNever, reply: `"token_type":"DPoP","cnf":{"jkt":"k"}`},
+	{name: "RFC 8705", typ: "at+jwt", claims: `"cnf":{"x5t#S256":"c"}`, reply: `"token_type":"Bearer"`},
 	{name: "minimal access", verdict: admittedByDefault, claims: `"aud":"app"`, reply: `"aud":"app","client_id":"app"`},
 	{name: "scope only in the reply", verdict: admittedByDefault, claims: `"jti":"1"`, reply: `"scope":"openid"`},
 	{name: "logout type", verdict: admittedNever, typ: "logout+jwt", claims: `"sid":"s"`},

@@ -146,6 +146,11 @@ func TestAccess(t *testing.T) {
 			) + "eA")},
 			401, "Bad token; invalid alg", invalid,
 		},
+		{
+			"bound to a key", ``,
+			pdktest.Request{Header: bearer(hs(gojwt.MapClaims{"iss": "iss1", "cnf": map[string]string{"jkt": "k"}}))},
+			401, "Bad token; bound to a key", invalid,
+		},
 		{"no issuer", ``, pdktest.Request{Header: bearer(hs(gojwt.MapClaims{}))}, 401, "No mandatory 'iss' in claims", invalid},
 		{"wrong issuer", ``, pdktest.Request{Header: bearer(hs(gojwt.MapClaims{"iss": 7}))}, 401, "Invalid 'iss' in claims", invalid},
 		{"unknown issuer", ``, pdktest.Request{Header: bearer(hs(gojwt.MapClaims{"iss": "who"}))}, 401, "No credentials found for given 'iss'", invalid},

@@ -99,6 +99,9 @@ func (p *plugin) verify(x *pdk.Exchange, text string) (v verifiedToken, _ refusa
 	if !signed.matches(key) {
 		return v, refusal{"Invalid signature", p.describeSignature(t, c, signed)}
 	}
+	if idp.IsBoundToKey(claims.object) {
+		return v, refusal{"Bad token; bound to a key", idp.ErrBoundToKey.Error()}
+	}
 	user := strings.Clone(idp.Label(text, claims.object))
 	return verifiedToken{credential: c, exp: claims.exp, nbf: claims.nbf, user: user}, refusal{}
 }

@@ -137,6 +137,9 @@ func (v *verifier) load(x *pdk.Exchange, raw string) (entry idp.Entry[token], er
 	if err := v.policy.CheckKind(raw, response, v.Hint); err != nil {
 		return entry, err
 	}
+	if idp.IsBoundToKey(t.claims) { // those of a JWT in the response
+		return entry, idp.ErrBoundToKey
+	}
 	if response == "" || !v.TrustIntrospection {
 		v.jwtRules.apply(t, t.claims)
 	} else if err := v.jwtRules.unlessSetIn(&v.introspectionRules).checkValues(t.claims); err != nil {

@@ -27,13 +27,25 @@ func TokenPolicyField() schema.Field {
 	}
 }
 
+// ErrBoundToKey refuses a token that is valid only with a DPoP proof (RFC 9449). No plugin checks such a proof, so a
+// stolen token would pass as a bearer token.
+var ErrBoundToKey = errors.New("the token is bound to a key by cnf.jkt, and DPoP proofs are not supported; have the provider issue a bearer token")
+
+// IsBoundToKey reports whether a token's claims or its introspection response call for [ErrBoundToKey].
+func IsBoundToKey(objects ...string) bool {
+	return FindClaim([]string{"cnf", "jkt"}, objects...).Exists()
+}
+
 // CheckKind returns an error if an authentic token is of the wrong kind. response is its introspection
 // response or "", and hint is the configured token_type_hint.
 func (p TokenPolicy) CheckKind(token, response, hint string) error {
-	kind := describe(token, response).kind()
+	d := describe(token, response)
+	kind := d.kind()
 	// Many issuers, such as Google and Kubernetes, give workloads nothing but a signed ID token.
 	admitsIDToken := response == "" || hint == "id_token"
 	switch {
+	case IsBoundToKey(d.claims, d.response):
+		return ErrBoundToKey
 	case kind == refreshToken:
 		return errors.New("a refresh token is not an access token")
 	case kind == protocolToken:
