@@ -236,7 +236,7 @@ func TestNoLogHasAPluginsSecrets(t *testing.T) {
 	g.checkLogs(t)
 }
 
-// Each secret reaches the upstream, but no log and no mirror.
+// Each secret reaches the upstream, but no log, mirror or echo.
 func TestSentSecretsReachOnlyTheUpstream(t *testing.T) {
 	t.Parallel()
 	g := newLoggingGateway(t)
@@ -272,11 +272,12 @@ func TestSentSecretsReachOnlyTheUpstream(t *testing.T) {
 		{"cors", ``, "Cookie"},
 	} {
 		secret := marker(fmt.Sprint(c.plugin, i))
-		g.serveLogged(
-			g.put("services", 1, `"url":%q`, urls["upstream"]), g.put("services", 2, `"url":%q`, urls["mirror"]),
-			g.put("routes", 1, `"paths":["/"],"service":1`), g.put("route_mirrors", 1, `"route":1,"service":2`),
+		route := []config.Change{
+			g.put("services", 1, `"url":%q`, urls["upstream"]), g.put("routes", 1, `"paths":["/"],"service":1`),
 			g.put("plugins", g.next(), `"name":%q,"config":{%s}`, c.plugin, strings.ReplaceAll(c.config, "$SECRET", secret)),
-		)
+		}
+		mirror := []config.Change{g.put("services", 2, `"url":%q`, urls["mirror"]), g.put("route_mirrors", 1, `"route":1,"service":2`)}
+		g.serveLogged(slices.Concat(route, mirror)...)
 		request := chatForSecrets
 		if c.header != "" {
 			request.Headers = map[string]string{c.header: secret}
@@ -289,6 +290,19 @@ func TestSentSecretsReachOnlyTheUpstream(t *testing.T) {
 			t.Errorf("%s with %s: the upstream got %s, want the secret", c.plugin, c.config, got)
 		}
 		g.checkNoSecret(t, "the mirror", []byte(receive(t, requests["mirror"])))
+
+		for _, status := range []int{http.StatusOK, http.StatusTeapot} { // they run in different stages
+			echo := g.put("plugins", g.next(), `"name":"request-termination","config":{"echo":true,"status_code":%d}`, status)
+			g.serveLogged(append(slices.Clip(route), echo)...)
+			shown := g.sendAs(plainHTTP, userRequest{Request: request}).body
+			isClients := c.header != ""
+			if !strings.Contains(shown, "matched_route") || (!isClients && markers.MatchString(shown)) {
+				t.Errorf("%s with %s: got the echo %s, want one without the secret", c.plugin, c.config, shown)
+			}
+			if c.header == "Cookie" && !strings.Contains(shown, secret) {
+				t.Errorf("got the echo %s, want the client's own cookie in it", shown)
+			}
+		}
 	}
 	g.checkLogs(t)
 }

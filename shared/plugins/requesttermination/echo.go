@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload"
+	"github.com/sluice-gateway/sluice/shared/pdk/record"
 )
 
 // maxEchoBodyBytes is the maximum size in bytes of an echoed body.
@@ -70,11 +71,31 @@ func entityToMap(present bool, entity any) (map[string]any, error) {
 	return o, nil
 }
 
+// maskedHeaders returns the request's headers. Those that plugins have set are masked as in logs, and the client's own are not.
+func maskedHeaders(x *pdk.Exchange) map[string]any {
+	shown := pdk.Request{Host: x.Request.Host}
+	for _, f := range x.Request.Header.Fields() {
+		if x.Secrets.Inherited || x.Request.Header.IsEdited(f.Name) {
+			f.Value = record.RedactHeader(x, f.Name, f.Value)
+		}
+		shown.Header.Add(f.Name, f.Value)
+	}
+	return payload.Headers(&shown)
+}
+
+// maskedQuery is maskedHeaders for the query, which a global plugin or the parent of a subrequest may have written.
+func maskedQuery(x *pdk.Exchange) string {
+	if x.Secrets.Inherited || x.Request.ReceivedURI != "" {
+		return record.RedactValues(x, record.RedactQuery(x, x.Request.RawQuery))
+	}
+	return x.Request.RawQuery
+}
+
 // describeHeaders returns the request's headers. Without a service, the echo is itself the backend, as of another gateway.
 // It then also shows the identity headers that it was sent.
 func describeHeaders(x *pdk.Exchange) map[string]any {
 	r := &x.Request
-	headers := payload.Headers(r)
+	headers := maskedHeaders(x)
 	if x.Service != nil || x.Consumer != nil {
 		return headers
 	}
@@ -109,7 +130,7 @@ func describeRequest(x *pdk.Exchange) map[string]any {
 
 	out := map[string]any{
 		"scheme": r.Scheme, "host": host, "port": r.Local.Port(), "method": r.Method, "path": r.Path,
-		"headers": describeHeaders(x), "query": payload.Query(r.RawQuery),
+		"headers": describeHeaders(x), "query": payload.Query(maskedQuery(x)),
 		"uri_captures": map[string]any{"unnamed": unnamed, "named": named},
 	}
 
@@ -122,6 +143,9 @@ func describeRequest(x *pdk.Exchange) map[string]any {
 		return out
 	}
 
+	if r.Replaced || x.Secrets.Inherited {
+		body = []byte(record.RedactBody(x, string(body)))
+	}
 	out["raw_body"] = string(body)
 	switch kind := payload.KindOf(r.Header.Get("Content-Type")); {
 	case kind == payload.Form:

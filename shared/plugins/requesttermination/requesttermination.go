@@ -44,7 +44,7 @@ func configField() schema.Field {
 		schema.Field{Name: "content_type", Type: schema.String}.Described("Content-Type of body. When unset, clients must detect it."),
 		schema.Field{Name: "body", Type: schema.String}.Described("Raw response body, instead of message."),
 		schema.Field{Name: "echo", Type: schema.Boolean, Default: false, Required: true}.
-			Described("Show the client its request with all headers, and the route and service with the upstream's address. For debugging."),
+			Described("Show the client its request, the route, and the service with the upstream's address. Secrets that plugins added are masked."),
 		schema.HeaderName().Named("trigger").
 			Described("Terminate only requests with a header or query parameter of this name, whatever its value. Unset terminates all."),
 	).With(schema.Public, "message content_type trigger")
