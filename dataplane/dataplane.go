@@ -367,6 +367,7 @@ func (d *DataPlane) Run(ctx context.Context) error {
 		server := &http.Server{
 			Protocols:         l.Protocols(),
 			Handler:           d.statusGuard.Handler(statusAPI),
+			ConnContext:       status.ConnContext,
 			ReadHeaderTimeout: 10 * time.Second,
 			IdleTimeout:       time.Minute,
 			MaxHeaderBytes:    statusMaxHeader,

@@ -171,7 +171,7 @@ func (h *Handler) handle(path string, get, post http.HandlerFunc) {
 	for _, path := range []string{path, path + "/{$}"} {
 		h.mux.HandleFunc("GET "+path, get)
 		if post != nil {
-			h.mux.HandleFunc("POST "+path, refuseBrowsers(post))
+			h.mux.HandleFunc("POST "+path, refuseBrowsers(refuseStrangers(post)))
 		}
 		h.mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Allow", allow)

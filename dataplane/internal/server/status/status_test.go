@@ -142,7 +142,7 @@ func TestReadiness(t *testing.T) {
 	}
 	f = testState()
 	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest("POST", "/status/ready?status=draining", nil))
+	h.ServeHTTP(w, fromLoopback(httptest.NewRequest("POST", "/status/ready?status=draining", nil)))
 	if w.Code != 204 || get(t, h, "/status/ready").Code != 503 {
 		t.Errorf("draining: %d", w.Code)
 	}
@@ -165,7 +165,7 @@ func TestKongCompatibility(t *testing.T) {
 	const target = `{"id":"t1","upstream":null,"target":"a.test:80","weight":9,"tags":null,"created_at":0,"updated_at":0,"failover":false}`
 	for _, header := range []string{"Origin: https://page.test", "Origin: null", "Origin: http://example.com", "Sec-Fetch-Site: same-origin"} {
 		name, value, _ := strings.Cut(header, ": ")
-		r := httptest.NewRequest(http.MethodPost, "http://example.com/status/ready?status=draining", http.NoBody)
+		r := fromLoopback(httptest.NewRequest(http.MethodPost, "http://example.com/status/ready?status=draining", http.NoBody))
 		r.Header.Set(name, value)
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, r)
@@ -201,7 +201,7 @@ func TestKongCompatibility(t *testing.T) {
 		{"POST", "/status/ready", `{"status":"draining"}`, 204, ""},
 		{"GET", "/status/ready", "", 503, `{"message":"draining"}`},
 	} {
-		r := httptest.NewRequest(test.method, test.path, strings.NewReader(test.body))
+		r := fromLoopback(httptest.NewRequest(test.method, test.path, strings.NewReader(test.body)))
 		r.Header.Set("Content-Type", "application/json")
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, r)

@@ -156,7 +156,7 @@ family, so each socket serves both. Otherwise pods stay on IPv4: their IPv6 addr
 {{- $ := first . }}{{ $w := last . -}}
 {{- $listen := include "sluice.listenFormat" $ -}}
 log_format: json
-{{- /* No NetworkPolicy protects the node's network, and the status API can drain the pod. */}}
+{{- /* No NetworkPolicy protects the node's network, and the status API shows its targets and metrics. */}}
 status_listen: {{ printf (ternary "127.0.0.1:%v" $listen (and ($w.values.hostNetwork | default false) (not $.Values.serviceMonitor.enabled))) $w.ports.status | quote }}
 {{- if ne $.Values.mode "single" }}
 cluster_cert: /etc/sluice/cluster/tls.crt
