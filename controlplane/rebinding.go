@@ -19,22 +19,19 @@ import (
 // refuseRebinding guards a listener against DNS rebinding. A page at http://page.example.com:8001 can point its own
 // name at 127.0.0.1, and its requests to the Admin API are then same-origin: only their Host header gives them away.
 //
-// With RBAC the page has no token, and with TLS the certificate lacks its name. A listener on another address has
-// names that we cannot know, and so does a reverse proxy, whose port tells it apart.
+// With RBAC the page has no token, and with TLS the certificate lacks its name. A reverse proxy has names that we
+// cannot know, and its port tells it apart.
 func (c *ControlPlane) refuseRebinding(l listen.HTTP, next http.Handler) http.Handler {
-	address, isTCP := l.Addr().(*net.TCPAddr)
-	if !isTCP || !address.IP.IsLoopback() {
-		return next
-	}
+	ports := c.localPorts(l)
 	allowsAllPages := slices.Contains(c.s.List("admin_gui_url"), "*")
-	if l.Setting.TLS || c.s.Bool("enforce_rbac") || allowsAllPages {
+	if len(ports) == 0 || l.Setting.TLS || c.s.Bool("enforce_rbac") || allowsAllPages {
 		return next
 	}
 
 	own := c.ownNames()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name, port := splitHost(r.Host)
-		if port != address.Port || own[name] || !rest.IsRegistrable(name) {
+		if !slices.Contains(ports, port) || own[name] || !rest.IsRegistrable(name) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -48,6 +45,37 @@ func (c *ControlPlane) refuseRebinding(l listen.HTTP, next http.Handler) http.Ha
 		w.WriteHeader(http.StatusForbidden)
 		_ = json.NewEncoder(w).Encode(map[string]string{"message": message})
 	})
+}
+
+// localPorts returns the ports at which a listener is meant for local clients, or nil if it has names that we cannot know.
+// A listener on another address than loopback is local if admin_gui_url names only loopback, as in a container. Docker
+// may then publish it on other ports, which the URLs in the settings have.
+func (c *ControlPlane) localPorts(l listen.HTTP) []int {
+	address, isTCP := l.Addr().(*net.TCPAddr)
+	if !isTCP {
+		return nil
+	}
+	ports := []int{address.Port}
+	if address.IP.IsLoopback() {
+		return ports
+	}
+
+	pages := c.s.List("admin_gui_url")
+	isRemote := func(page string) bool { return !rest.IsLoopbackURL(page) }
+	if len(pages) == 0 || slices.ContainsFunc(pages, isRemote) {
+		return nil
+	}
+
+	for _, text := range slices.Concat(pages, []string{c.s.String("admin_gui_api_url")}) {
+		if !strings.Contains(text, "//") {
+			text = "http://" + text // admin_gui_api_url may lack a scheme
+		}
+		if u, err := url.Parse(text); err == nil && u.Scheme == "http" && rest.IsLoopbackURL(text) {
+			_, port := splitHost(u.Host)
+			ports = append(ports, port)
+		}
+	}
+	return ports
 }
 
 // ownNames returns the host names that the machine or the settings give to this control plane.

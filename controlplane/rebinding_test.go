@@ -109,14 +109,28 @@ func TestRebindingGuardLeavesOtherListenersAlone(t *testing.T) {
 		ip, flags, setting string
 		wantRefusal        bool
 	}{
-		"defaults":      {"127.0.0.1", "", "--enforce_rbac=off", true},
-		"RBAC":          {"127.0.0.1", "", "--enforce_rbac=on", false},
-		"TLS":           {"127.0.0.1", "ssl", "--enforce_rbac=off", false},
-		"all addresses": {"0.0.0.0", "", "--enforce_rbac=off", false},
-		"all origins":   {"127.0.0.1", "", "--admin_gui_url=*", false},
+		"defaults":                 {"127.0.0.1", "", "--enforce_rbac=off", true},
+		"RBAC":                     {"127.0.0.1", "", "--enforce_rbac=on", false},
+		"TLS":                      {"127.0.0.1", "ssl", "--enforce_rbac=off", false},
+		"all addresses":            {"0.0.0.0", "", "--enforce_rbac=off", false},
+		"all addresses, local UI":  {"0.0.0.0", "", "--admin_gui_url=http://localhost:8002,http://127.0.0.1:8002", true},
+		"all addresses, remote UI": {"0.0.0.0", "", "--admin_gui_url=http://localhost:8002,http://ui.example.com", false},
+		"all addresses, TLS":       {"0.0.0.0", "ssl", "--admin_gui_url=http://localhost:8002", false},
+		"all origins":              {"127.0.0.1", "", "--admin_gui_url=*", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			checkRebinding(t, runWithListeners(t, c.ip, c.flags, c.setting), "page.example.com:PORT", c.wantRefusal)
 		})
+	}
+}
+
+func TestRebindingIsRefusedOnPublishedPorts(t *testing.T) {
+	t.Parallel()
+	listeners := runWithListeners(t, "0.0.0.0", "", "--admin_gui_url=http://localhost:8102", "--admin_gui_api_url=localhost:8101")
+	for host, wantRefusal := range map[string]bool{
+		"page.example.com:8101": true, "page.example.com:8102": true, "page.example.com:PORT": true,
+		"page.example.com": false, "localhost:8101": false, "controlplane:PORT": false, "admin.sluice.svc:PORT": false, "10.0.0.1:PORT": false,
+	} {
+		checkRebinding(t, listeners, host, wantRefusal)
 	}
 }

@@ -229,3 +229,27 @@ func checkOverride(t *testing.T, dir string, images int) {
 		t.Errorf("sluice.yml changes more than names of images: %s", other)
 	}
 }
+
+// The guard against DNS rebinding covers the ports of the loopback URLs in the settings.
+func TestPublishedAdminPortsAreGuarded(t *testing.T) {
+	t.Setenv("STORE_PASSWORD", "example")
+	for _, dir := range []string{".", "ha", "kong", "kong-postgres"} {
+		checked := 0
+		for name, s := range loadProject(t, dir, "docker-compose.yml").Services {
+			environ := strings.Join(serviceEnviron(s), "\n")
+			for _, port := range s.Ports {
+				setting := map[uint32]string{8001: "ADMIN_GUI_API_URL", 8002: "ADMIN_GUI_URL"}[port.Target]
+				if setting == "" {
+					continue
+				}
+				checked++
+				if want := setting + "=http://localhost:" + port.Published; !strings.Contains(environ, want) {
+					t.Errorf("%s, %s: the environment lacks %s", dir, name, want)
+				}
+			}
+		}
+		if checked == 0 {
+			t.Errorf("%s publishes no admin port", dir)
+		}
+	}
+}

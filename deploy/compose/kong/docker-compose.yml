@@ -21,6 +21,7 @@ x-kong-control-plane: &kong-control-plane
   KONG_ADMIN_LISTEN: 0.0.0.0:8001, 0.0.0.0:8444 ssl
   KONG_ADMIN_GUI_LISTEN: 0.0.0.0:8002, 0.0.0.0:8445 ssl
   KONG_ADMIN_GUI_URL: http://localhost:${KONG_GUI_PORT:-8002},http://127.0.0.1:${KONG_GUI_PORT:-8002}
+  KONG_ADMIN_GUI_API_URL: http://localhost:${KONG_ADMIN_PORT:-8001}
   KONG_ADMIN_ACCESS_LOG: /dev/stdout
   KONG_ADMIN_ERROR_LOG: /dev/stderr
 

@@ -120,11 +120,11 @@ func portOf(u *url.URL) string { return cmp.Or(u.Port(), defaultPorts[u.Scheme])
 // isLocalCall reports whether a page on localhost calls the API on localhost, and no origins are listed. Docker and
 // kubectl port-forward publish the UI there, on ports that we cannot know.
 func (p *pagePolicy) isLocalCall(r *http.Request, origin string) bool {
-	return len(p.listed) == 0 && isLoopbackURL(origin) && isLoopbackURL("//"+r.Host)
+	return len(p.listed) == 0 && IsLoopbackURL(origin) && IsLoopbackURL("//"+r.Host)
 }
 
-// isLoopbackURL reports whether browsers take a URL's host for their own machine.
-func isLoopbackURL(text string) bool {
+// IsLoopbackURL reports whether browsers take a URL's host for their own machine.
+func IsLoopbackURL(text string) bool {
 	u, err := url.Parse(text)
 	if err != nil {
 		return false
