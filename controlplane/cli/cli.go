@@ -54,7 +54,7 @@ func NewProgram(o Options) *command.Program {
 	return p
 }
 
-// adapt makes a command use the configured DNS resolver, and gives its errors their exit codes.
+// adapt makes a command use the configured DNS resolver and name a store that it creates, and gives its errors their exit codes.
 func adapt(c command.Command) command.Command {
 	c = withFlagHint(c, "this command does not work remotely: run it on the gateway's host", "admin-url")
 	name := c.Name
@@ -66,6 +66,10 @@ func adapt(c command.Command) command.Command {
 				return err
 			}
 			defer dns.Close()
+		}
+		isMeantToCreate := name == "start" || name == "migrations"
+		if c.Settings != nil && !isMeantToCreate {
+			defer noteNewStore(c)()
 		}
 
 		err := withOutcomeCheck(name, run(ctx, c))

@@ -14,6 +14,7 @@ var historyCommand = clientCommand(command.Command{
 	Name:       "history",
 	Summary:    "list the revisions of the configuration",
 	Group:      command.GroupConfiguration,
+	Everyday:   true,
 	SuggestFor: []string{"revisions"},
 	Help: `Lists operators' changes, newest first. "rollback" undoes the first, and "rollback REVISION" all that follow
 that one, except those of consumers. Without a workspace, it covers all workspaces.`,

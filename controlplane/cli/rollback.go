@@ -20,7 +20,7 @@ var rollbackCommand = clientCommand(command.Command{
 	Help: `Shows the diff and its warnings, asks, and writes one new revision. Without REVISION, it undoes an operator's
 latest change, even if that was a rollback. With REVISION, later revisions that changed only consumers stay.
 Without a workspace, it covers all workspaces. Fails if it would undo a change that the diff did not show, or
-if a connected data plane does not apply the revision.`,
+if a connected data plane does not apply the revision. "history" lists the revisions.`,
 	Flags: func(f *flag.FlagSet) {
 		f.String("only", "", "undo only this `REVISION`, and keep the later ones")
 		f.Bool("skip-consumers", false, "leave consumers, their groups and what belongs to them alone")

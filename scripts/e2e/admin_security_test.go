@@ -22,7 +22,8 @@ func TestAdminTokens(t *testing.T) {
 	prefix := filepath.Join(t.TempDir(), "cp")
 	args := []string{"--prefix", prefix, "--admin_listen", admin, "--cluster_listen", process.FreeAddress(), "--status_listen", status, "--enforce_rbac", "on"}
 	early, err := newCLI(t, args...).try("admin-token", "create", "early", "role=editor")
-	if err != nil || !strings.HasPrefix(early, "sluice_") {
+	early, warning, _ := strings.Cut(early, "\n")
+	if err != nil || !strings.HasPrefix(early, "sluice_") || !strings.Contains(warning, "created the new store") {
 		t.Fatalf("a token before the first start: %s %v", early, err)
 	}
 	control := &program{t: t, name: "sluice-controlplane", args: args}

@@ -36,3 +36,10 @@ func TestStartHelpAgreesWithTheSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpLeadsToTheHistory(t *testing.T) {
+	for line, want := range map[string]string{"help": "\n  history ", "rollback --help": `"history"`} {
+		out, _ := runCommand(t, 0, strings.Fields(line)...)
+		wantTexts(t, out, want)
+	}
+}

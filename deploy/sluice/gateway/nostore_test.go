@@ -78,3 +78,17 @@ func TestFailedCommandLeavesNoStore(t *testing.T) {
 	tokens, _ := runCommand(t, 0, offline(prefix, "admin-token list")...)
 	wantTexts(t, tokens, "survivor")
 }
+
+func TestACommandNamesTheStoreThatItCreates(t *testing.T) {
+	t.Chdir(t.TempDir())
+	file := tempFile(t, "kong.yml", "_format_version: '3.0'\nservices: [{name: a, host: a.test}]")
+	for _, line := range []string{"admin-token create NAME", "token create --address a.test:8005", "config db_import " + file, "migrate --from " + file} {
+		prefix := filepath.Join(t.TempDir(), "mistyped")
+		_, first := runCommand(t, 0, offline(prefix, line)...)
+		wantTexts(t, first, "created the new store "+filepath.Join(prefix, settings.StoreFile), "--prefix")
+
+		if _, later := runCommand(t, 0, offline(prefix, "admin-token create other")...); strings.Contains(later, "new store") {
+			t.Errorf("after %s: got %q, want no warning of a store that existed", line, later)
+		}
+	}
+}
