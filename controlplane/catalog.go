@@ -160,6 +160,7 @@ func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
 		HashAPIKeys:      c.s.Bool("hash_api_keys"),
 		Check:            c.pluginCheck.check,
 		Mistakes:         problems.Mistakes(c.registry.Set),
+		Clashes:          problems.Clashes(c.registry.Set),
 		RequireTLSVerify: c.s.Bool("tls_certificate_verify"),
 		CanRefuse:        catalog.RefusingPlugins(c.registry.Set),
 		OnConfirm:        c.confirmStore,

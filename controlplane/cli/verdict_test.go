@@ -44,6 +44,7 @@ var refused = []mistake{
 	{"rutes", `{}`, "rutes: unknown field"},
 	{"plugins", `{"name":"exit-transformer","route":"planted","config":{"functions":["return ("]}}`, "config.functions"},
 	{"consumers", `{"username":"b","tags":["managed-by-sluice-controller","k8s-kind:KongConsumer"]}`, "the tag"},
+	{"routes", `{"name":"guarded","paths":["/guarded/*"],"plugins":[{"name":"key-auth"}]}`, "allow-literal_path"},
 }
 
 // TestEveryCommandGivesTheSameVerdict compares each command that takes a configuration with diff. The first

@@ -178,7 +178,7 @@ func TestDeckReadsEveryDump(t *testing.T) {
 // which changes nothing on this gateway or on another.
 func TestDeckSyncsDumpsWithOpenIDConnect(t *testing.T) {
 	t.Parallel()
-	const document = `{"_format_version": "3.0", "plugins": [{"name": "openid-connect", "config": {"issuer": "https://id.test"}}]}`
+	const document = `{"_format_version": "3.0", "plugins": [{"name": "openid-connect", "config": {"issuer": "https://id.test", "audience_required": ["api"]}}]}`
 	for _, version := range []string{"3.9", "3.15"} {
 		staging, production := newCluster(t, 0, "--kong_version", version), newCluster(t, 0, "--kong_version", version)
 		staging.must("POST", "/config", document, 201)

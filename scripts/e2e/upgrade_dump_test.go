@@ -21,7 +21,7 @@ ca_certificates: [{id: 00000000-0000-4000-8000-000000000001, cert: $CA}]
 services:
 - {id: $ID01, name: shop, host: shop.test, routes: [{id: $ID02, name: orders, paths: [/orders]}]}
 plugins:
-- {id: $ID03, name: openid-connect, route: orders, config: {issuer: "https://id.test"}}
+- {id: $ID03, name: openid-connect, route: orders, config: {issuer: "https://id.test", audience_required: [api]}}
 - {id: $ID04, name: rate-limiting, consumer_group: gold, config: {minute: 5}}
 - {id: $ID05, name: request-termination, consumer_group: gold, enabled: false}
 consumer_groups:

@@ -29,6 +29,10 @@ func reportSideEffects(handle rest.Handler) rest.Handler {
 			lines = append(lines, line)
 		})
 
+		if c.FromDecK() {
+			c.Ctx = catalog.DeletingLast(c.Ctx)
+		}
+
 		out, err := handle(c)
 		if err != nil || out.Status >= http.StatusBadRequest || len(lines) == 0 {
 			return out, err

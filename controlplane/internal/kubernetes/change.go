@@ -28,6 +28,7 @@ type change struct {
 	prepared   schema.Object
 	same       bool // the store holds it already
 	unverified bool // same is only assumed
+	wasServed  bool // by the former leader, whose store is gone
 	err        error
 }
 
@@ -108,6 +109,7 @@ func (w *writer) prepareOne(c *change, postponeHashes bool) (err error) {
 		c.same = body != nil
 		if !c.same {
 			c.prepared, c.err = w.prepareInherited(c.ref())
+			c.wasServed = true
 		}
 		return nil
 	}
@@ -137,6 +139,11 @@ func (w *writer) prepareOne(c *change, postponeHashes bool) (err error) {
 			c.prepared = nil
 			return nil
 		}
+	}
+
+	c.wasServed = body == nil && w.inherited.wasServed(c.unit)
+	if c.wasServed {
+		return nil
 	}
 
 	previous := stored

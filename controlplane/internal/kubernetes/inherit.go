@@ -19,7 +19,12 @@ import (
 type inheritance struct {
 	entities map[catalog.Ref][]byte
 	routes   map[routeDigest]bool
+	// recorded is the set of the units that the former leader did not serve as they were. It is nil without a former store.
+	recorded map[string]bool
 }
+
+// wasServed reports whether the former leader served a unit, so that its mistakes count as stored ones.
+func (i *inheritance) wasServed(u *graph.Unit) bool { return i.recorded != nil && !i.recorded[u.Name] }
 
 // inheritOnce reads the former leader's records if this one is stateless. The cache must have complete lists.
 func (c *Controller) inheritOnce(ctx context.Context) {
@@ -32,9 +37,13 @@ func (c *Controller) inheritOnce(ctx context.Context) {
 // inherit makes the first write use the records whose objects are unchanged.
 func (c *Controller) inherit(ctx context.Context, records []lastvalid.Record) {
 	w := c.writer
-	w.inherited = inheritance{entities: map[catalog.Ref][]byte{}, routes: map[routeDigest]bool{}}
+	w.inherited = inheritance{entities: map[catalog.Ref][]byte{}, routes: map[routeDigest]bool{}, recorded: map[string]bool{}}
 	byName := map[string]lastvalid.Record{}
 	for _, r := range records {
+		w.inherited.recorded[r.Name] = true
+		if r.IsEmpty() {
+			continue
+		}
 		if slices.ContainsFunc(r.Inputs, c.hasChanged) {
 			c.o.Logger.Warn("a broken object changed after its last valid version was saved; if it is still broken, it is treated as at a first start",
 				"unit", r.Name)

@@ -290,3 +290,41 @@ func TestARouteThatChangedWithoutALeaderWaitsForAGlobalPlugin(t *testing.T) {
 		t.Errorf("entities (-old leader +new leader):\n%s", diff)
 	}
 }
+
+// The first leader stands for a release that accepted the mistake, and left no record.
+func TestATakeoverNeitherRefusesNorAdmitsAMistake(t *testing.T) {
+	const office = "plugin: ip-restriction, config: {allow: [10.0.0.0/8]}"
+	for name, plugin := range map[string]string{
+		"openid-connect": "config: {issuer: 'https://id.test'}",
+		"ip-restriction": "config: {deny: [10.0.0.1]}",
+		"acl":            "config: {deny: ['a,b']}",
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSuccession(t, [][]string{
+				{scenarioService},
+				{"{kind: ConfigMap, metadata: {name: nginx}}"},
+				{globalPlugin(office)},
+				{fmt.Sprintf("{kind: KongPlugin, metadata: {name: local}, plugin: %s, %s}", name, plugin)},
+				{scenarioIngress("old", "old.test", "konghq.com/plugins: local", "")},
+			})
+			if len(s.leader.writer.blocked) > 0 {
+				t.Fatalf("the new leader refuses %v, which was served", s.leader.writer.blocked)
+			}
+
+			s.edit(scenarioIngress("new", "new.test", "konghq.com/plugins: local", ""), false)
+			s.settle(s.leader)
+			for range 2 {
+				refused := slices.Collect(maps.Keys(s.leader.writer.blocked))
+				if len(refused) != 1 || !strings.HasSuffix(refused[0], "new") {
+					t.Fatalf("the leader refuses %q, want only the new Ingress", refused)
+				}
+
+				next := s.start(s.secret())
+				if diff := cmp.Diff(s.entities(s.leader), s.entities(next)); diff != "" {
+					t.Fatalf("entities (-old leader +new leader):\n%s", diff)
+				}
+				s.leader = next
+			}
+		})
+	}
+}

@@ -66,6 +66,11 @@ func (c *Controller) lastValidRecords() (records []lastvalid.Record) {
 		}
 		records = append(records, r)
 	}
+	for name := range c.writer.blocked {
+		if c.writer.keeping[name] == nil { // the next leader must not take its mistakes for served ones
+			records = append(records, lastvalid.Record{Name: name})
+		}
+	}
 	if r, differs := c.configMapRecord(); differs {
 		records = append(records, r)
 	}

@@ -248,7 +248,7 @@ func (w *writer) apply(
 		if c.err != nil {
 			rejected = append(rejected, catalog.Rejection{Ref: c.ref(), Err: c.err})
 		} else if !c.same {
-			writes = append(writes, catalog.ManagedWrite{Ref: c.ref(), Entity: c.prepared})
+			writes = append(writes, catalog.ManagedWrite{Ref: c.ref(), Entity: c.prepared, WasServed: c.wasServed})
 			sources[c.unit.Source] = true
 		}
 	}

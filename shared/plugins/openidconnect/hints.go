@@ -5,6 +5,14 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
+// anyApplication is shown in the form, and its write is refused.
+var anyApplication = schema.FieldWarning{
+	Text:  "Without a client or a required audience, any token of the issuer is accepted, including tokens issued for other applications.",
+	Unset: "audience_required client_id",
+	If:    "auth_methods",
+	Is:    []string{"bearer", "introspection", "userinfo"},
+}
+
 // Hints lays out the form of [Plugin].
 var Hints = schema.Hints{
 	Summary:  "Authenticates with an OpenID provider: bearer tokens, browser login and sessions.",
@@ -45,13 +53,9 @@ var Hints = schema.Hints{
 		layout.OnlyIf("logout_revoke_*", "logout_revoke"),
 		layout.OnlyIf("login_redirect_*", "login_action", "redirect"),
 	},
-	Warnings: []schema.FieldWarning{{
-		Text:  "Without a client or a required audience, any token of the issuer is accepted, including tokens issued for other applications.",
-		Unset: "audience_required client_id",
-		If:    "auth_methods",
-		Is:    []string{"bearer", "introspection", "userinfo"},
-	}},
+	Warnings: []schema.FieldWarning{anyApplication},
 	Rules: []schema.Rule{
+		schema.Risk(anyApplication.Text).Unless(anyApplication.Unset).If(anyApplication.If, anyApplication.Is...).Guarding(),
 		layout.RequestHeaders("upstream_headers.header upstream_headers_names upstream_*_header"),
 		layout.Consumer("anonymous"),
 		schema.RefersTo("tls_client_auth_cert_id", "certificates.id"),

@@ -6,7 +6,7 @@ reach_reviewed: true
 harmless_fields: [upstream_headers.path, downstream_headers.path] # of claims
 form: {issuer: "http://127.0.0.1:9/realm", client_id: [walk]}
 cases:
-  - config: {issuer: "http://$SINK", auth_methods: [bearer], anonymous: $CONSUMER}
+  - config: {issuer: "http://$SINK", auth_methods: [bearer], audience_required: [orders], anonymous: $CONSUMER}
 logins:
   - config: &introspection {issuer: "http://$PEER", auth_methods: [introspection], client_id: [a], client_secret: [b]}
     peer: # one document serves for discovery and for introspection

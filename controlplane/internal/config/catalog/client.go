@@ -6,12 +6,21 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/denial"
 )
 
-type clientKey struct{}
+type (
+	clientKey      struct{}
+	deletesLastKey struct{}
+)
 
 // ForClient returns a context for the writes of an Admin API client. warn receives the effects that the client
 // did not ask for. It may get a line twice, and lines of a write that then fails.
 func ForClient(ctx context.Context, warn func(line string)) context.Context {
 	return context.WithValue(ctx, clientKey{}, warn)
+}
+
+// DeletingLast returns a context for a client that syncs a configuration in single writes, and deletes after all others.
+// Its writes are not refused for a mistake that one of those deletions may end.
+func DeletingLast(ctx context.Context) context.Context {
+	return context.WithValue(ctx, deletesLastKey{}, true)
 }
 
 // clientOf returns whoever asked for a write. If the control plane acts on its own, warnings go to the log.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/conflict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/managed"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/skew"
@@ -19,13 +20,15 @@ type ManagedWrite struct {
 	Ref
 	// Entity is a result of Prepare, or nil to delete.
 	Entity schema.Object
+	// WasServed means that a former store had the entity, so it is not refused for a mistake.
+	WasServed bool
 }
 
 // Rejection tells why an entity of the controller cannot be stored, or cannot stay.
 type Rejection struct {
 	Ref
 	Err error
-	// Cause is the entity that has the same unique value, or the missing one. Otherwise it is zero.
+	// Cause is the entity that has the same unique value, the missing one, or the one that it clashes with. Otherwise it is zero.
 	Cause Ref
 }
 
@@ -59,7 +62,8 @@ func (c *Catalog) WriteManaged(ctx context.Context, info store.Info, writes []Ma
 		w := &managedWriter{c: c, tx: tx, kept: map[store.Index]string{}}
 		// Each step runs only if the earlier ones rejected nothing, so that one fault is reported once.
 		for _, step := range []func([]ManagedWrite) error{
-			w.noteOrderings, w.deleteAll, w.putAll, w.checkKeysUnique, w.checkReferences, w.checkOrderings, w.releaseDeleted,
+			w.noteOrderings, w.noteClashes, w.deleteAll, w.putAll,
+			w.checkKeysUnique, w.checkReferences, w.checkOrderings, w.checkClashes, w.releaseDeleted,
 		} {
 			if err := step(writes); err != nil {
 				return err
@@ -86,6 +90,8 @@ type managedWriter struct {
 	kept map[store.Index]string
 	// ordered lists the plugins that get a new ordering, or a new scope for it.
 	ordered []schema.Object
+	// verdicts has an element for each write.
+	verdicts []reject.Verdict
 }
 
 func (w *managedWriter) deleteAll(writes []ManagedWrite) error {
@@ -226,6 +232,39 @@ func (w *managedWriter) checkOrderings([]ManagedWrite) error {
 	return conflict.CheckOrderings(w.c.view, w.tx, w.ordered, func(id string, err error) {
 		w.rejected = append(w.rejected, Rejection{Ref: Ref{Kind: model.Plugins, ID: id}, Err: err})
 	})
+}
+
+// noteClashes must run before the writes.
+func (w *managedWriter) noteClashes(writes []ManagedWrite) error {
+	retained := conflict.Stored(w.c.view, w.tx)
+	clashes := w.c.validator.Clashes(retained)
+	w.verdicts = make([]reject.Verdict, len(writes))
+	for i, write := range writes {
+		if write.Entity == nil || write.Kind != model.Plugins { // the expressions of routes are generated
+			continue
+		}
+
+		stored, _ := retained.Entity(write.Kind, write.ID) // an entity that does not decode counts as new
+		if write.WasServed {
+			stored = write.Entity
+		}
+		w.verdicts[i] = clashes.Note(write.Kind, write.Entity, stored)
+	}
+	return nil
+}
+
+// checkClashes rejects each plugin that makes a new mistake together with others.
+func (w *managedWriter) checkClashes(writes []ManagedWrite) error {
+	for i, verdict := range w.verdicts {
+		m, err := verdict.Find()
+		if err != nil {
+			return err
+		}
+		if m != nil {
+			w.rejected = append(w.rejected, Rejection{writes[i].Ref, m.Violation(), Ref{Kind: model.Plugins, ID: m.OtherPlugin}})
+		}
+	}
+	return nil
 }
 
 func (w *managedWriter) rejectDangling(referrer, missing Ref) {

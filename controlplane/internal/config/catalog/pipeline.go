@@ -64,6 +64,7 @@ func (w *entityWrite) run() error {
 		(*entityWrite).checkNewID,
 		w.hooks.checkInput,
 		(*entityWrite).save,
+		(*entityWrite).checkClashes,
 		(*entityWrite).showKey,
 	)
 }
@@ -140,6 +141,17 @@ func (w *entityWrite) checkMistakes() error {
 		w.c.validator.Mistakes(w.k, w.in, w.out, w.stored),
 		conflict.CheckScope(w.c.view, w.tx, w.k, w.out, w.stored),
 	)
+}
+
+// checkClashes rejects a mistake that the entity makes together with the stored ones. It follows save, which
+// refuses references to other workspaces.
+func (w *entityWrite) checkClashes() error {
+	clashes := w.c.validator.Clashes(conflict.Stored(w.c.view, w.tx))
+	m, err := clashes.Note(w.k.Name, w.out, w.stored).Find()
+	if m == nil || (m.OtherPlugin != "" && w.c.clientDeletesLast) {
+		return err
+	}
+	return m.Violation()
 }
 
 // checkNewID rejects a new entity whose ID is in use under another name or in another workspace.

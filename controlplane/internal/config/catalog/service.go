@@ -38,6 +38,8 @@ type Options struct {
 	// Mistakes returns the values of a valid entity that a write may not set. proof is the path of the field against
 	// which a client's proof is checked, or "". Mistakes may be nil.
 	Mistakes func(def *entity.Def, o schema.Object, proof string) []reject.Mistake
+	// Clashes is Mistakes for those that depend on other entities. It is called once for each write, and may be nil.
+	Clashes func(reject.Retained) reject.Clashes
 	// CanRefuse reports whether a plugin can deny a request. If it is nil, all can.
 	CanRefuse func(plugin string) bool
 	// OnConfirm is called after a document has confirmed the store; see store.Info.Confirms. It returns the position
@@ -83,8 +85,10 @@ type Catalog struct {
 	// revocations is shared by all reviews.
 	revocations *review.RevocationIndex
 	// client asked for the current write. Each write has its own copy of the Catalog.
-	client      denial.Client
-	permissions permissionStore
+	client denial.Client
+	// clientDeletesLast is set by DeletingLast.
+	clientDeletesLast bool
+	permissions       permissionStore
 	// newWorkspace is the workspace that the current write creates, or nil. Retries must reuse it: entity IDs are
 	// derived from the workspace ID, so a new one would miss the cached validations.
 	newWorkspace schema.Object
@@ -110,6 +114,7 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 		Dialect:          o.Dialect,
 		Check:            o.Check,
 		Mistakes:         o.Mistakes,
+		Clashes:          o.Clashes,
 		RequireTLSVerify: o.RequireTLSVerify,
 		HashAPIKeys:      o.HashAPIKeys,
 	})

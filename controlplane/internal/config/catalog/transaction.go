@@ -27,6 +27,7 @@ func (c *Catalog) loadWithValidation(ctx context.Context, info store.Info, fn fu
 func (c *Catalog) withDeferredValidation(ctx context.Context, try func(c *Catalog) (store.Position, error)) (store.Position, error) {
 	attempt := *c
 	attempt.client = c.clientOf(ctx)
+	attempt.clientDeletesLast = ctx.Value(deletesLastKey{}) != nil
 	validator := c.validator
 	if batch.IsPreview(ctx) {
 		validator = validator.ForPreview()

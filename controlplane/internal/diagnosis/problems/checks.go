@@ -158,7 +158,8 @@ var checks = map[check]struct {
 	replacedDenial: {
 		advice, Warning, "Denial replaced",
 		"A more specific config that lets pass what a broader one denies or removes by name, such as the `deny` of `ip-restriction` or a " +
-			"transformer's `remove`. Also one without an allow list that replaces one with it.",
+			"transformer's `remove`. Also one without an allow list that replaces one with it. " +
+			"It is an error for the lists whose loss is [refused](../production/troubleshooting.md#refused-mistakes).",
 		"Configs are not merged, so repeat those entries in the more specific one. If this is intended, tag that one allow-replaced_denial.",
 	},
 	falseCondition: {
@@ -204,8 +205,8 @@ var checks = map[check]struct {
 	},
 	riskyConfig: {
 		advice, Warning, "Risky configuration",
-		"A value that rarely does what was meant, such as `cors` with `credentials` for any origin, `openid-connect` without a client or audience, or " +
-			"a limit by `X-Forwarded-For`.",
+		"A value that rarely does what was meant, such as `cors` with `credentials` for any origin, or a limit by `X-Forwarded-For`. " +
+			"A stored `openid-connect` without a client or audience is an error.",
 		"",
 	},
 	ignoredField: {
@@ -224,7 +225,7 @@ var checks = map[check]struct {
 	},
 	wrongReference: {
 		advice, Warning, "Wrong kind of entity",
-		"`acl`, `canary`, `ai-mcp-proxy` or a condition names a consumer group or consumer where that does not count, as without " +
+		"An allow list of `acl` or `ai-mcp-proxy`, `canary` or a condition names a consumer group or consumer where that does not count, as without " +
 			"`include_consumer_groups`. Also a plugin that names a route, and a service that the route does not use.",
 		"Name the kind that the field expects, such as an ACL group that has the consumer. For consumer groups, set config.include_consumer_groups.",
 	},

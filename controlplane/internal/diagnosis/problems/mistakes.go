@@ -19,14 +19,27 @@ import (
 type refusal struct {
 	finding
 	path string
+	// isOmission means that the path has no value.
+	isOmission bool
 }
 
 // refuse is reportWithFix for such a finding.
 func (s *summary) refuse(path string, f finding, fix string) {
 	s.reportWithFix(f, fix)
-	if r := (refusal{f, path}); !slices.Contains(s.refusals, r) {
+	if r := (refusal{finding: f, path: path}); !slices.Contains(s.refusals, r) {
 		s.refusals = append(s.refusals, r)
 	}
+}
+
+// refuseOmission is refuse for a risk that a value at one of the paths would end.
+func (s *summary) refuseOmission(paths []string, f finding) {
+	s.reportWithFix(f, "Set "+strings.Join(paths, " or ")+".")
+	s.refusals = append(s.refusals, refusal{finding: f, path: paths[0], isOmission: true})
+}
+
+// omits reports whether a finding is one of refuseOmission.
+func (s *summary) omits(f finding) bool {
+	return slices.ContainsFunc(s.refusals, func(r refusal) bool { return r.isOmission && r.finding == f })
 }
 
 // Mistakes returns a catalog.Options.Mistakes. The tag that silences a check also lets its findings pass.
@@ -68,7 +81,11 @@ func (r refusal) asMistake(fix string) reject.Mistake {
 
 	message := strings.TrimPrefix(r.message, field+" ")
 	message = strings.TrimPrefix(message, "in its "+field+", ")
-	return reject.Mistake{Field: field, Message: message + ". " + fix + " If it is meant, add the tag " + allowTag + string(r.check)}
+	return reject.Mistake{Field: field, Message: r.check.refusalText(message, fix), IsOmission: r.isOmission}
+}
+
+func (c check) refusalText(message, fix string) string {
+	return message + ". " + fix + " If it is meant, add the tag " + allowTag + string(c)
 }
 
 // guardedFields says which values of an entity decide who passes, besides those that its rules mark.

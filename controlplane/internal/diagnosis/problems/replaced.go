@@ -14,7 +14,7 @@ import (
 
 // Of several configs of a plugin, only the most specific runs, and their lists are not merged. This file finds the
 // configs that let pass what a broader one denies or removes by name. The problem is the more specific config's, and
-// the write of either is warned.
+// the write of either is warned, unless clashes.go refuses it.
 
 // maxCompared is the number of broader configs up to which comparing all is quicker than finding those that apply.
 const maxCompared = 4
@@ -126,6 +126,7 @@ func (q *search) explainReplacement(p *Problem, s *summary) {
 	for i, declared := range s.denials.plugin.Traits.Denials {
 		if s.denials.dropsList(broader.denials, i) {
 			p.Fix = cmp.Or(declared.Fix, p.Fix)
+			p.errorIf(declared.Field == keptLists[s.name].field)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/sluice-gateway/sluice/shared/plugins"
 )
 
 func TestWhichConfigsReplaceADenial(t *testing.T) {
@@ -46,7 +48,7 @@ func TestWhichConfigsReplaceADenial(t *testing.T) {
 		{"geo-restriction", `"deny":["AQ"]`, `"allow":["DE"]`, false},
 		{"acl", `"deny":["banned"]`, `"allow":["staff"]`, false},
 		{"acl", `"deny":["banned"]`, `"allow":["staff","banned"]`, true},
-		{"acl", `"deny":["banned"],"include_consumer_groups":true`, `"deny":["banned"]`, true},
+		{"acl", `"deny":["banned"],"include_consumer_groups":true`, `"deny":["banned"]`, false},
 		{"acl", `"deny":["banned"]`, `"deny":["guests","banned"]`, false},
 		{"request-transformer", secret, `"add":{"headers":["X-A:1"]}`, true},
 		{"request-transformer", secret, `"add":{"headers":["X-Secret:1"]}`, true},
@@ -130,6 +132,19 @@ func TestTheLastWriteOfAReplacedDenialIsWarned(t *testing.T) {
 					t.Errorf("%+v, after %s: got %v", row, edit, found)
 				}
 			}
+		}
+	}
+}
+
+func TestKeptListsAreDeclaredDenials(t *testing.T) {
+	t.Parallel()
+	for name, kept := range keptLists {
+		var declared []string
+		for _, d := range plugins.Bundled().Declared(name).Traits.Denials {
+			declared = append(declared, d.Field)
+		}
+		if !slices.Contains(declared, kept.field) {
+			t.Errorf("%s declares the denials %q, want %s among them", name, declared, kept.field)
 		}
 	}
 }

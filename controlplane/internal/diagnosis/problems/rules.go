@@ -123,7 +123,7 @@ func (w *ruleWalk) activate(r schema.Rule, record node) {
 	}
 	switch r.Type {
 	case schema.RuleRisk:
-		w.report(riskyConfig, "%s. %s", describe(record, r.When[:min(1, len(r.When))]), strings.TrimSuffix(r.Text, "."))
+		w.reportRisk(r, record)
 	case schema.RuleStore:
 		w.storedState = append(w.storedState, r.Text)
 	case schema.RuleConsumer:
@@ -133,6 +133,21 @@ func (w *ruleWalk) activate(r schema.Rule, record node) {
 	default:
 		w.rules = append(w.rules, &activeRule{Rule: r, record: record})
 	}
+}
+
+// reportRisk refuses a risk that guards. The first clause of such a rule names the fields that are not set.
+func (w *ruleWalk) reportRisk(r schema.Rule, record node) {
+	f := finding{riskyConfig, describe(record, r.When[:min(1, len(r.When))]) + ". " + strings.TrimSuffix(r.Text, ".")}
+	if !r.Guards {
+		w.report(f.check, "%s", f.message)
+		return
+	}
+
+	var paths []string
+	for _, field := range r.When[0].Fields {
+		paths = append(paths, record.pathOf(field))
+	}
+	w.refuseOmission(paths, f)
 }
 
 // checkField checks a field that a user has set. The value of an ignored field is not checked.

@@ -142,6 +142,7 @@ func (q *search) addFinding(s *summary, f finding) {
 	p := q.add(f.check, s.ref, "%s", f.message)
 	q.counts[key] += len(q.found) - before
 	p.Fix = cmp.Or(s.fixes[f], p.Fix)
+	p.errorIf(s.omits(f))
 
 	switch f {
 	case emptyScopeFinding:

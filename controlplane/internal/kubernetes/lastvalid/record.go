@@ -30,6 +30,9 @@ type Record struct {
 	Routes []byte `json:"routes,omitempty"`
 }
 
+// IsEmpty reports whether a record says only that its unit was refused.
+func (r Record) IsEmpty() bool { return len(r.Inputs) == 0 && r.ConfigMaps == nil }
+
 // Input is a version of a Kubernetes object.
 type Input struct {
 	Kind      string `json:"kind"`

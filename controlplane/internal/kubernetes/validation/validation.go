@@ -155,6 +155,7 @@ func (v Validator) SecretPaths(e graph.Entity) []string {
 var safeMessages = []string{
 	"required field missing", "unknown field", "expected a ", "expected an ", "length must be ", "value should be between ", "not supported for ",
 	"looks like a variable", "has a vault reference inside", "is not referenceable",
+	"is not set and ", "this config runs in place of ",
 }
 
 // redactMessages replaces the messages about secret fields, and about the records that contain them.

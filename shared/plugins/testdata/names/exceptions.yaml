@@ -6,6 +6,9 @@
 - in: controlplane/internal/access/rule.go
   names: [acme, acme_storage, jwt-signer, sessions]
   why: What a stored RBAC rule grants must not follow from the plugins that a binary has.
+- in: controlplane/internal/diagnosis/problems/liftedlists.go
+  names: [geo-restriction, ip-restriction, request-transformer, request-transformer-advanced]
+  why: It chooses the declared denials whose loss is refused. Each addition can stop a start, and needs an upgrade step.
 - in: shared/internal/trait/credentials.go
   names: [jwt]
   why: It is a word with which the names of credentials end.

@@ -136,6 +136,7 @@ func (r *replacer) processBatch(ctx context.Context, k *model.Kind, list []*pend
 		if k.Name == model.Partials {
 			r.partials[p.id] = p
 		}
+		r.noteClashes(k, p)
 		r.origins.note(model.Ref{Kind: k.Name, ID: p.id}, originAt(k, p.index))
 		r.reviewer.NoteDeclared(k, p.id, originAt(k, p.index), p.stored, p.out)
 		if err := r.add(k, p.index, p.id, p.out, p.body); err != nil {

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"uuid"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/conflict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -52,6 +54,8 @@ type dumper struct {
 
 	o      DumpOptions
 	result Dump
+	// clashes is nil until mayHaveMistake needs it.
+	clashes reject.Clashes
 }
 
 // dumpedEntity is an entity that is being read. in is its form in the document.
@@ -204,7 +208,15 @@ func (e *dumpedEntity) isOnlyValidAsStored() bool {
 // mayHaveMistake reports whether the entity may be refused in a document that is not a dump.
 func (d *dumper) mayHaveMistake(e *dumpedEntity) bool {
 	hasPairedScope := e.kind.Name == model.Plugins && e.stored["route"] != nil && e.stored["service"] != nil
-	return hasPairedScope || d.w.Validator.Mistakes(e.kind, e.in, e.stored, nil) != nil
+	if hasPairedScope || d.w.Validator.Mistakes(e.kind, e.in, e.stored, nil) != nil {
+		return true
+	}
+
+	if d.clashes == nil {
+		d.clashes = d.w.Validator.Clashes(conflict.Stored(d.w.View, d.tx))
+	}
+	m, err := d.clashes.Note(e.kind.Name, e.stored, nil).Find()
+	return m != nil || err != nil
 }
 
 func (d *dumper) nameOrID(k *model.Kind, id string) string {

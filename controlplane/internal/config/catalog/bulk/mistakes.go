@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/conflict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -43,6 +44,42 @@ func (r *replacer) checkContradictions(k *model.Kind, p *pendingEntity) error {
 		}
 		r.warnings.Add(at, "%s: %s", lost.Path, lost.Reason)
 	}
+	return nil
+}
+
+// suspect is a declared entity that may clash with others. given is its input as JSON, which takes less memory.
+type suspect struct {
+	k       *model.Kind
+	index   int
+	given   []byte
+	verdict reject.Verdict
+}
+
+// noteClashes records an accepted entity for checkClashes.
+func (r *replacer) noteClashes(k *model.Kind, p *pendingEntity) {
+	if r.isCopy {
+		return
+	}
+	if verdict := r.clashes.Note(k.Name, p.out, p.stored); verdict != nil {
+		given, _ := schema.EncodeJSON(p.given) // it was decoded from JSON
+		r.suspects = append(r.suspects, suspect{k, p.index, given, verdict})
+	}
+}
+
+// checkClashes rejects the entities that make a mistake together with others, once all are known.
+func (r *replacer) checkClashes() error {
+	for _, s := range r.suspects {
+		m, err := s.verdict()
+		if err != nil {
+			return err
+		}
+		if m != nil {
+			given, _ := schema.DecodeObject(s.given) // noteClashes has encoded it
+			r.recordRejection(s.k, s.index, given, m.Violation())
+		}
+	}
+	r.suspects = nil
+	r.clashes = nil
 	return nil
 }
 

@@ -67,6 +67,8 @@ func (w *Workspace) Replace(
 		HasRouteChildren: d.Entities.Len(model.RouteBackends)+d.Entities.Len(model.RouteMirrors) > 0,
 	}
 
+	r.clashes = w.Validator.Clashes(r.conflicts.Retained())
+
 	var kinds []string
 	for _, k := range w.View.Kinds.All {
 		if k.Local {
@@ -113,6 +115,9 @@ func (w *Workspace) Replace(
 		return err
 	}
 	if err := r.checkScopes(); err != nil {
+		return err
+	}
+	if err := r.checkClashes(); err != nil {
 		return err
 	}
 	if len(r.failures) > 0 {
@@ -192,6 +197,8 @@ type replacer struct {
 	// partials holds the document's valid partials by ID.
 	partials  map[string]*pendingEntity
 	conflicts conflict.Document
+	clashes   reject.Clashes
+	suspects  []suspect
 	// listedSNIs holds, for each declared SNI, the IDs of the certificates that list it.
 	listedSNIs map[string][]string
 	// neededBy maps an entity that must not be deleted to a declared entity that refers to it.

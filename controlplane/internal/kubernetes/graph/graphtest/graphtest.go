@@ -192,6 +192,7 @@ func NewValidatorAndStore(t testing.TB) (validation.Validator, store.Store) {
 		Plugins:        registry,
 		Check:          catalog.PluginLoadCheck(registry, luaPool),
 		Mistakes:       problems.Mistakes(registry),
+		Clashes:        problems.Clashes(registry),
 		ProtectManaged: true,
 	})
 	must(t, err)

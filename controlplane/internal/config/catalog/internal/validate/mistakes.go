@@ -3,8 +3,10 @@ package validate
 import (
 	"maps"
 	"reflect"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -23,12 +25,31 @@ func (v *Validator) Mistakes(k *model.Kind, in, out, stored schema.Object) error
 	}
 
 	for _, m := range v.o.Mistakes(k.Def, seen, proof) {
-		if IsSetAnew(k, m.Field, out, stored) {
-			return schema.Violate(m.Field, m.Message)
+		if IsSetAnew(k, m.Field, out, stored) || (m.IsOmission && !v.hadMistake(k, stored, m)) {
+			return m.Violation()
 		}
 	}
 	return nil
 }
+
+// hadMistake reports whether a stored entity has a mistake, even if a tag allows it.
+func (v *Validator) hadMistake(k *model.Kind, stored schema.Object, m reject.Mistake) bool {
+	untagged := maps.Clone(stored)
+	delete(untagged, model.FieldTags)
+	return slices.Contains(v.o.Mistakes(k.Def, untagged, k.ProofField(stored)), m)
+}
+
+// Clashes returns the result of Options.Clashes, or one that finds nothing.
+func (v *Validator) Clashes(retained reject.Retained) reject.Clashes {
+	if v.o.Clashes == nil {
+		return noClashes{}
+	}
+	return v.o.Clashes(retained)
+}
+
+type noClashes struct{}
+
+func (noClashes) Note(string, schema.Object, schema.Object) reject.Verdict { return nil }
 
 // IsSetAnew reports whether a write gives a field a value that had no effect before. stored may be nil.
 func IsSetAnew(k *model.Kind, field string, out, stored schema.Object) bool {

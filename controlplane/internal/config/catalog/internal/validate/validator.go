@@ -20,6 +20,7 @@ type Options struct {
 	Dialect          *dialect.Dialect
 	Check            func(plugin schema.Object) error
 	Mistakes         func(def *entity.Def, o schema.Object, proof string) []reject.Mistake
+	Clashes          func(reject.Retained) reject.Clashes
 	RequireTLSVerify bool
 	HashAPIKeys      bool
 }
