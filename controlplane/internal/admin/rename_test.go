@@ -36,7 +36,9 @@ func aiPolicy(kind, key string) string {
 
 // listDenials has a case for each list and target that a plugin declares with schema.DeniesBy.
 var listDenials = []namedDenial{
-	{"acl", "consumer_groups.name", "deny", `{"deny":["other","OLD"],"include_consumer_groups":true}`, ""},
+	{"acl", "consumer_groups.name", "deny", `{"deny":["other","OLD"]}`, ""},
+	{"acl", "consumers.username", "deny", `{"deny":["other","OLD"]}`, ""},
+	{"acl", "consumers.custom_id", "deny", `{"deny":["other","OLD"]}`, ""},
 	{"ai-mcp-proxy", "consumers.username", "default_acl.deny", mcpDefault, ""},
 	{"ai-mcp-proxy", "consumers.custom_id", "default_acl.deny", mcpDefault, ""},
 	{"ai-mcp-proxy", "consumer_groups.name", "default_acl.deny", mcpDefault, ""},
@@ -282,7 +284,9 @@ func TestLiftedDenialsAreReported(t *testing.T) {
 
 	g.wantStatus(200, g.root, `PATCH /plugins/acl?dry_run=1 {"config":{"deny":["label"]}}`).wantWarning(`consumer group "blocked", which lifts`)
 	g.wantStatus(200, g.root, `PATCH /plugins/acl?dry_run=1 {"config":{"deny":["blocked"]}}`).wantWarning(`ACL group "label", which lifts`)
-	g.wantStatus(200, g.root, `PATCH /plugins/acl?dry_run=1 {"config":{"include_consumer_groups":false}}`).wantWarning(`"blocked"`)
+	if got := g.wantStatus(200, g.root, `PATCH /plugins/acl?dry_run=1 {"config":{"include_consumer_groups":false}}`).warnings(); got != "" {
+		t.Errorf("the end of include_consumer_groups warns %q, want nothing, because deny still matches the group", got)
+	}
 	g.wantStatus(200, g.root, `PATCH /plugins/acl?dry_run=1 {"enabled":false}`).wantWarning(`"blocked"`)
 	g.wantStatus(200, g.root, "PATCH /acls/"+member+` {"group":"other"}`).wantWarning(`leaves the ACL group "label"`)
 	g.wantStatus(200, g.root, `POST /config?dry_run=1 {"_format_version":"3.0","consumer_groups":[{"name":"fresh"}],
