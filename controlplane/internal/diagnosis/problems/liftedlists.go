@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
-	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/chain"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -127,7 +126,7 @@ func (s *summary) liftsAt(at chain.Place, broader *summary, kept keptList) bool 
 // runsWithout returns the config for all callers that would run at a place if own were not there, or nil.
 func (c *clashes) runsWithout(own *summary, at chain.Place) (*summary, error) {
 	var others []*chain.Config[*summary]
-	for _, scope := range []entity.PluginScope{{}, {Service: at.Service}, {Route: at.Route}, {Route: at.Route, Service: at.Service}} {
+	for _, scope := range at.Scopes() {
 		other, err := c.config(configName{own.name, scope})
 		if err != nil {
 			return nil, err
