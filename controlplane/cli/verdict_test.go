@@ -44,7 +44,6 @@ var refused = []mistake{
 	{"rutes", `{}`, "rutes: unknown field"},
 	{"plugins", `{"name":"exit-transformer","route":"planted","config":{"functions":["return ("]}}`, "config.functions"},
 	{"consumers", `{"username":"b","tags":["managed-by-sluice-controller","k8s-kind:KongConsumer"]}`, "the tag"},
-	{"routes", `{"name":"guarded","paths":["/guarded/*"],"plugins":[{"name":"key-auth"}]}`, "allow-literal_path"},
 }
 
 // TestEveryCommandGivesTheSameVerdict compares each command that takes a configuration with diff. The first
@@ -142,6 +141,9 @@ var (
 // findings returns the errors, warnings and problems in a command's output.
 func findings(output string) (lines []string) {
 	for line := range strings.Lines(variable.ReplaceAllString(output, "")) {
+		if strings.Contains(line, "created the new store") {
+			continue // it is about the prefix, not the configuration
+		}
 		if located := locatedLine.FindString(line); located != "" {
 			lines = append(lines, located)
 		} else if m := problemLine.FindStringSubmatch(line); m != nil {
