@@ -70,7 +70,7 @@ func (c *healthChecker) register(u *Upstream) {
 	now := time.Now()
 	added := false
 	c.mu.Lock()
-	for _, a := range l.all {
+	for a := range l.tracked {
 		if !a.dynamic && !a.state.checked.Swap(true) {
 			heap.Push(&c.due, &scheduledCheck{dueAt: now.Add(rand.N(spread)), group: u.group, state: a.state})
 			added = true
@@ -220,7 +220,7 @@ func (c *healthChecker) probeAndReschedule(u *Upstream, due *scheduledCheck) {
 
 // hasAddress reports whether s is the state of one of u's addresses.
 func (u *Upstream) hasAddress(s *addressState) bool {
-	for _, a := range u.current.Load().all {
+	for a := range u.current.Load().tracked {
 		if a.state == s {
 			return true
 		}

@@ -74,8 +74,11 @@ func TestEditsNeitherMultiplyNorEndProbes(t *testing.T) {
 		idle := &entity.Upstream{ID: "idle"}
 		idle.HealthChecks.Active.Unhealthy.Interval = 1
 		newFixture(u.b, idle, targets(1))
-		for i, step := range []struct{ weight, want int }{{1, 20}, {2, 20}, {0, 0}, {1, 20}} {
-			u.setTargets(targets(step.weight))
+		for i, step := range []struct {
+			weights []int
+			want    int
+		}{{[]int{1}, 20}, {[]int{2}, 20}, {[]int{0}, 20}, {nil, 0}, {[]int{1}, 20}} {
+			u.setTargets(targets(step.weights...))
 			time.Sleep(20 * time.Second)
 			if got := int(probes.Swap(0)); got < step.want-3 || got > step.want+3 {
 				t.Errorf("step %d: got %d probes in 20s, want about %d", i, got, step.want)

@@ -360,3 +360,36 @@ func TestChecksAreSpread(t *testing.T) {
 		}
 	})
 }
+
+func TestEachKindOfCheckCountsItsOwnResults(t *testing.T) {
+	for _, c := range []struct {
+		name                    string
+		probe, passiveSuccesses int
+		responses               []int
+		want                    string
+	}{
+		{"failed probes beside good responses", 500, 1, []int{200}, "UNHEALTHY checks"},
+		{"bad responses beside good probes", 200, 1, []int{500}, "UNHEALTHY traffic"},
+		{"a few bad responses", 200, 1, []int{500, 200}, "HEALTHY "},
+		{"a few bad responses, without passive successes", 200, 0, []int{500, 200}, "HEALTHY "},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			balancer.ProbeWith(t, func(context.Context, string) (int, error) { return c.probe, nil }, func() {})
+			synctest.Test(t, func(t *testing.T) {
+				e := withActiveChecks("http")
+				e.HealthChecks.Active.Unhealthy.Interval = 3600
+				e.HealthChecks.Active.Unhealthy.HTTPFailures = 5
+				e.HealthChecks.Passive = withPassiveChecks(c.passiveSuccesses, 5, 5, 5).HealthChecks.Passive
+				u := newUpstream(t, e, targets(1))
+				for i := 0; i < 40 && u.Usable(); i++ {
+					p := pick(t, u, nil, nil)
+					p.Report(balancer.Responded, c.responses[i%len(c.responses)])
+					time.Sleep(15 * time.Millisecond)
+				}
+				if h := healthOf(u, "t1"); h.Health+" "+h.Why != c.want {
+					t.Errorf("the target is %s because of %q, want %s", h.Health, h.Why, c.want)
+				}
+			})
+		})
+	}
+}

@@ -86,7 +86,7 @@ func (g *sharedUpstreamState) sweep(now time.Time) (empty bool) {
 	used := map[*addressState]bool{}
 	for _, v := range g.views {
 		if l := v.current.Load(); l != nil {
-			for _, a := range l.all {
+			for a := range l.tracked {
 				used[a.state] = true
 			}
 		}

@@ -34,14 +34,18 @@ const (
 
 // healthCounters holds an address's health-check counters. It outlives plans.
 type healthCounters struct {
-	mu                                         sync.Mutex
-	successes, failures, tcpFailures, timeouts uint16
-	marked                                     int64     // creation time of the last manual health mark applied, in Unix milliseconds
-	since                                      time.Time // time of the last change
-	why, detail                                string
+	mu sync.Mutex
+	// Each kind of check counts only its own results: requests that succeed say nothing about probes that fail.
+	active, passive resultCounts
+	marked          int64     // creation time of the last manual health mark applied, in Unix milliseconds
+	since           time.Time // time of the last change
+	why, detail     string
 	// probeError is why the latest active check got no response, or "".
 	probeError string
 }
+
+// resultCounts counts the results of one kind of check toward its thresholds.
+type resultCounts struct{ successes, failures, tcpFailures, timeouts uint16 }
 
 // incrementReachesLimit increments n and reports whether it has reached limit. A limit of 0 disables the
 // counter.
@@ -62,15 +66,18 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 		return false
 	}
 
+	n := &h.passive
+	if why == byChecks {
+		n = &h.active
+	}
+
 	healthy := status == statusPassed || slices.Contains(good.HTTPStatuses, status)
 	if o == Responded && healthy {
-		if good.Successes <= 0 {
+		if !countsSuccesses(u.Entity) {
 			return false
 		}
-		h.failures = 0
-		h.tcpFailures = 0
-		h.timeouts = 0
-		if s.down.Load() && incrementReachesLimit(&h.successes, good.Successes) {
+		*n = resultCounts{successes: n.successes}
+		if s.down.Load() && incrementReachesLimit(&n.successes, good.Successes) {
 			return h.setDownLocked(s, false, why, fmt.Sprintf("%d successes", good.Successes))
 		}
 		return false
@@ -80,17 +87,17 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 	if o == Responded && !listed {
 		return false
 	}
-	h.successes = 0
+	n.successes = 0
 	if s.down.Load() {
 		return false
 	}
 
 	switch {
-	case o == Failed && incrementReachesLimit(&h.tcpFailures, bad.TCPFailures):
+	case o == Failed && incrementReachesLimit(&n.tcpFailures, bad.TCPFailures):
 		return h.setDownLocked(s, true, why, fmt.Sprintf("%d connection failures", bad.TCPFailures))
-	case o == TimedOut && incrementReachesLimit(&h.timeouts, bad.Timeouts):
+	case o == TimedOut && incrementReachesLimit(&n.timeouts, bad.Timeouts):
 		return h.setDownLocked(s, true, why, fmt.Sprintf("%d timeouts", bad.Timeouts))
-	case listed && incrementReachesLimit(&h.failures, bad.HTTPFailures):
+	case listed && incrementReachesLimit(&n.failures, bad.HTTPFailures):
 		last := strconv.Itoa(status)
 		if status == statusNotServing {
 			last = "not SERVING"
@@ -100,11 +107,15 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 	return false
 }
 
+// countsSuccesses reports whether a success resets the failures of its kind of check. One count of successes is enough for
+// both kinds: an upstream whose probes bring targets back must not lose one to failed requests that are days apart.
+func countsSuccesses(u *entity.Upstream) bool {
+	return u.HealthChecks.Active.Healthy.Successes > 0 || u.HealthChecks.Passive.Healthy.Successes > 0
+}
+
 func (h *healthCounters) setDownLocked(s *addressState, down bool, why, detail string) bool {
-	h.successes = 0
-	h.failures = 0
-	h.tcpFailures = 0
-	h.timeouts = 0
+	h.active = resultCounts{}
+	h.passive = resultCounts{}
 	if s.down.Load() == down {
 		return false
 	}

@@ -78,6 +78,22 @@ func (u *Upstream) configureGroup() {
 	if !sameCheck(before, u, byChecks) {
 		g.b.checker.expedite(g)
 	}
+	u.rampUndrained(before)
+}
+
+// rampUndrained begins the slow start of the addresses that were drained in the previous version.
+func (u *Upstream) rampUndrained(before *Upstream) {
+	drained := map[*addressState]bool{}
+	for _, a := range before.current.Load().drained {
+		drained[a.state] = true
+	}
+
+	now := time.Now().UnixNano()
+	for _, a := range u.current.Load().all {
+		if drained[a.state] {
+			a.state.rampFrom.Store(now)
+		}
+	}
 }
 
 // releaseVerdicts puts the addresses that a check has taken out of rotation back in, and resets the check's counters.

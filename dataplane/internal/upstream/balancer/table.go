@@ -22,6 +22,9 @@ type pickTable struct {
 	// all lists the addresses with a nonzero weight.
 	// usable lists the addresses that can receive requests now.
 	all, usable []*address
+	// drained lists the addresses with a weight of 0 if the upstream has active checks. They are probed, so that their health
+	// is known when they return.
+	drained []*address
 	// next has the addresses that a retry moves to once it has tried all of usable, or is nil. isFallback is set in
 	// such a table.
 	next       *pickTable
@@ -51,6 +54,17 @@ type pickTable struct {
 	indexOnce sync.Once
 }
 
+// tracked yields the addresses whose state is in use.
+func (l *pickTable) tracked(yield func(*address) bool) {
+	for _, list := range [...][]*address{l.all, l.drained} {
+		for _, a := range list {
+			if !yield(a) {
+				return
+			}
+		}
+	}
+}
+
 // table returns the current pick table, rebuilding it if it is stale.
 func (u *Upstream) table() *pickTable {
 	l := u.current.Load()
@@ -68,11 +82,14 @@ func (u *Upstream) rebuildPickTable() *pickTable {
 	l := &pickTable{epoch: u.group.epoch.Load()}
 	now := time.Now()
 	for _, t := range u.Targets {
-		if t.Weight == 0 {
-			continue
+		switch {
+		case t.Weight > 0:
+			u.updateAddresses(t, l, now)
+			l.all = append(l.all, t.addresses...)
+		case u.checks:
+			u.updateAddresses(t, new(pickTable), now) // its DNS errors do not degrade the upstream
+			l.drained = append(l.drained, t.addresses...)
 		}
-		u.updateAddresses(t, l, now)
-		l.all = append(l.all, t.addresses...)
 	}
 
 	if len(l.all) > 0 && !l.unresolved {

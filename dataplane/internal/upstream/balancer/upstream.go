@@ -119,7 +119,7 @@ func (b *Balancer) Upstream(
 		added = view.group.add(view)
 	}
 	for _, t := range view.Targets {
-		if !t.literal && t.Weight > 0 {
+		if !t.literal && (t.Weight > 0 || view.checks) {
 			view.watches = append(view.watches, b.o.Resolver.Watch(t.Host, func(*resolver.Answer) { view.onDNSChange(t) }))
 		}
 	}
