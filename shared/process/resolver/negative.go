@@ -32,10 +32,21 @@ func (n *negativeTTL) note(m *dns.Msg) {
 	}
 }
 
+// A backend's name is missing until its container starts, so these are short. Each costs a few queries for a name that stays missing.
+const (
+	// maxNegativeTTL bounds a zone's negative TTL. Docker passes an unknown name to the host's servers, whose zone says a day.
+	maxNegativeTTL = 5 * time.Second
+	// unstatedNegativeTTL is for a response without an SOA record, as from dnsmasq.
+	unstatedNegativeTTL = 2 * time.Second
+)
+
 // notFoundTTL returns how long to cache the outcome of a lookup that found no records.
 func (r *Resolver) notFoundTTL(o searchResult) time.Duration {
-	if r.followsSOA && o.negativeTTL > 0 {
-		return min(o.negativeTTL, r.o.NotFoundTTL)
+	switch {
+	case !r.followsSOA:
+		return r.o.NotFoundTTL
+	case o.negativeTTL == 0:
+		return unstatedNegativeTTL
 	}
-	return r.o.NotFoundTTL
+	return min(o.negativeTTL, maxNegativeTTL)
 }

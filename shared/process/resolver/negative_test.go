@@ -20,13 +20,13 @@ func TestMissingNameIsCachedForTheNegativeTTL(t *testing.T) {
 		setting, want time.Duration
 	}{
 		"Consul's default":       {zone: []string{soaRecord("consul.", 0, 0)}, want: time.Second},
-		"the minimum":            {zone: []string{soaRecord("consul.", 60, 5)}, want: 5 * time.Second},
-		"the record's TTL":       {zone: []string{soaRecord("consul.", 7, 60)}, want: 7 * time.Second},
-		"a day":                  {zone: []string{soaRecord("consul.", 86400, 86400)}, want: 30 * time.Second},
-		"no SOA":                 {want: 30 * time.Second},
-		"no record of that type": {zone: []string{soaRecord("consul.", 5, 5), name + ". 60 TXT x"}, want: 5 * time.Second},
-		"a longer search domain": {zone: []string{soaRecord("consul.", 5, 5), soaRecord("corp.test.", 900, 900)}, want: 5 * time.Second},
-		"a shorter one":          {zone: []string{soaRecord("consul.", 900, 900), soaRecord("corp.test.", 5, 5)}, want: 5 * time.Second},
+		"the minimum":            {zone: []string{soaRecord("consul.", 60, 3)}, want: 3 * time.Second},
+		"the record's TTL":       {zone: []string{soaRecord("consul.", 4, 60)}, want: 4 * time.Second},
+		"a day":                  {zone: []string{soaRecord("consul.", 86400, 86400)}, want: 5 * time.Second},
+		"no SOA":                 {want: 2 * time.Second},
+		"no record of that type": {zone: []string{soaRecord("consul.", 3, 3), name + ". 60 TXT x"}, want: 3 * time.Second},
+		"a longer search domain": {zone: []string{soaRecord("consul.", 3, 3), soaRecord("corp.test.", 900, 900)}, want: 3 * time.Second},
+		"a shorter one":          {zone: []string{soaRecord("consul.", 900, 900), soaRecord("corp.test.", 3, 3)}, want: 3 * time.Second},
 		"a setting":              {zone: []string{soaRecord("consul.", 0, 0)}, setting: 30 * time.Second, want: 30 * time.Second},
 	} {
 		t.Run(label, func(t *testing.T) {

@@ -64,7 +64,7 @@ type Options struct {
 	// ValidTTL overrides the TTL of answers; 0 keeps the records' TTL.
 	ValidTTL time.Duration
 	// StaleTTL is how long an expired answer may be used while it is refreshed; the default is 1h.
-	// NotFoundTTL is how long a missing name is cached; the default is its zone's negative TTL, from 1s to 30s.
+	// NotFoundTTL is how long a missing name is cached; the default is its zone's negative TTL, from 1s to 5s.
 	// ErrorTTL is how long other failures are cached; the default is 1s.
 	StaleTTL, NotFoundTTL, ErrorTTL time.Duration
 	// CacheSize is the maximum number of cached names; 0 means 10000.
@@ -91,7 +91,7 @@ type Resolver struct {
 	unregister func()   // unregisters from package dial; nil unless created by Start
 	// fallback resolves the names that this resolver cannot, for package dial only. It may be nil.
 	fallback *Resolver
-	// followsSOA is set if Options.NotFoundTTL was not given, and is therefore only an upper bound.
+	// followsSOA is set if Options.NotFoundTTL was not given. Its default then only paces recheckInterval.
 	followsSOA bool
 
 	mu      sync.Mutex

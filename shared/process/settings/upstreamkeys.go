@@ -92,9 +92,8 @@ var upstreamKeys = []Key{
 	{
 		Name:        "dns_not_found_ttl",
 		Kind:        Duration,
-		Default:     "30",
 		Planes:      BothPlanes,
-		Description: "TTL of DNS responses for names that do not exist. Unless this is set, a shorter negative TTL in the zone's SOA record applies, down to 1 second.",
+		Description: "TTL of DNS responses for names that do not exist. Unset, it is the negative TTL in the zone's SOA record, from 1 to 5 seconds, or 2 seconds without that record.",
 	},
 	{Name: "dns_error_ttl", Kind: Duration, Default: "1", Planes: BothPlanes, Description: "TTL of DNS errors."},
 	{Name: "dns_cache_size", Kind: Int, Default: "10000", Planes: BothPlanes, Min: 1, Max: 1 << 30, Description: "Maximum number of names in the DNS cache."},
