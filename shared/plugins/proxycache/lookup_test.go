@@ -192,7 +192,8 @@ func TestResponseThatSetsACookie(t *testing.T) {
 		{name: "a key that many share", header: []string{"X-Api-Key", "app"}, want: "Bypass"},
 		{name: "public for a visitor", control: "public", header: []string{"Cookie", "consent=yes"}, want: "Hit"},
 		{name: "for shared caches", control: "s-maxage=60", want: "Hit"},
-		{name: "with a lifetime", config: `,"cache_control":true`, control: "max-age=60", want: "Hit"},
+		{name: "with a lifetime", config: `,"cache_control":true`, control: "max-age=60", want: "Bypass"},
+		{name: "public, with a lifetime", config: `,"cache_control":true`, control: "public, max-age=60", want: "Hit"},
 	} {
 		p := buildAdvanced(t, `"strategy":"memory"`+c.config)
 		q := pdktest.Request{Header: headerPairs(c.header...)}

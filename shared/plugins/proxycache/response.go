@@ -41,15 +41,15 @@ func (p *plugin) checkStorable(x *pdk.Exchange, w *requestState) bool {
 	now := later(x.Start, x.UpstreamFirst)
 	e.stored = now
 	e.ttl = time.Duration(p.CacheTTL) * time.Second
-	if !p.CacheControl && !d.isPublic() && w.startsSession(x) {
-		w.watchForCopy(x, true)
-		return notStored(x, "the response sets a cookie that the request lacks; mark it public, or remove Set-Cookie with response-transformer")
-	}
 	if p.CacheControl {
 		storable := p.applyCacheControl(x, e, &d, now)
 		if !storable {
 			return false
 		}
+	}
+	if !d.isPublic() && w.startsSession(x) {
+		w.watchForCopy(x, true)
+		return notStored(x, "the response sets a cookie that the request lacks; mark it public, or remove Set-Cookie with response-transformer")
 	}
 
 	keep := e.ttl + max(e.staleWhileRevalidate, e.staleIfError)
