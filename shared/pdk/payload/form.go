@@ -9,7 +9,7 @@ import (
 func (p *Payload) parseForm(body string) error {
 	for arg, rest, ok := pdk.NextArg(body); ok; arg, rest, ok = pdk.NextArg(rest) {
 		if len(p.items) == MaxArguments {
-			return fmt.Errorf("%w: more than %d arguments", ErrMalformed, MaxArguments)
+			return fmt.Errorf("%w: %w", ErrMalformed, ErrTooManyArguments)
 		}
 		raw := arg.Name
 		if arg.HasValue {

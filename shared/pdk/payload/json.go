@@ -75,7 +75,7 @@ func (p *Payload) readMembers(d *jsontext.Decoder, body []byte, detach bool) err
 			return err
 		}
 		if len(p.items) == MaxArguments {
-			return fmt.Errorf("more than %d arguments", MaxArguments)
+			return ErrTooManyArguments
 		}
 
 		end := int(d.InputOffset())

@@ -34,7 +34,7 @@ func (p *Payload) parseMultipart(body string) error {
 			return fmt.Errorf("%w: multipart body ends within a part", ErrMalformed)
 		}
 		if len(p.items) == MaxArguments {
-			return fmt.Errorf("%w: more than %d parts", ErrMalformed, MaxArguments)
+			return fmt.Errorf("%w: %w", ErrMalformed, ErrTooManyArguments)
 		}
 
 		header, value, ok := strings.Cut(raw, "\r\n\r\n")

@@ -5,6 +5,7 @@ package payload
 
 import (
 	"errors"
+	"fmt"
 	"mime"
 	"slices"
 	"strings"
@@ -23,6 +24,9 @@ const (
 
 // ErrMalformed is wrapped by every error for a body that does not match its content type.
 var ErrMalformed = errors.New("malformed body")
+
+// ErrTooManyArguments is wrapped, beside ErrMalformed, by the error for a body with more than MaxArguments.
+var ErrTooManyArguments = fmt.Errorf("more than %d arguments", MaxArguments)
 
 // MaxArguments is the maximum number of arguments in a body.
 const MaxArguments = 1000

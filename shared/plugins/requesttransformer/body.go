@@ -15,18 +15,23 @@ import (
 // maxBody is the maximum size in bytes of an edited body, both before and after decompression.
 const maxBody = 8 << 20
 
-// editBody applies the body edits. If the body cannot be edited and the config removes or replaces
-// fields, it rejects the request. Otherwise a client could bypass those edits by padding or compressing
-// the body.
+// editBody applies the body edits, or rejects the request. Otherwise a client could bypass them by padding or
+// compressing the body. A malformed body is left to the upstream, unless it could hide a field to remove or replace.
 func (p *plugin) editBody(s *template.Scope) error {
 	err := p.rewriteBody(s)
+	if err == nil {
+		return nil
+	}
 	if errors.Is(err, errTemplateResult) {
 		return s.Exchange.Exit(400, err.Error())
 	}
-	if err != nil && len(p.body.remove)+len(p.body.replace)+len(p.allowed) > 0 {
-		return s.Exchange.Exit(payload.ErrorResponse(err, maxBody))
+
+	isMalformed := errors.Is(err, payload.ErrMalformed) && !errors.Is(err, payload.ErrTooManyArguments)
+	hidesFields := len(p.body.remove)+len(p.body.replace)+len(p.allowed) > 0
+	if isMalformed && !hidesFields {
+		return nil
 	}
-	return nil
+	return s.Exchange.Exit(payload.ErrorResponse(err, maxBody))
 }
 
 func (p *plugin) rewriteBody(s *template.Scope) error {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/pdk/payload/payloadtest"
 	"github.com/sluice-gateway/sluice/shared/pdk/pdktest"
 	"github.com/sluice-gateway/sluice/shared/plugins/requesttransformer"
@@ -42,8 +43,40 @@ func TestRemovalNeverFailsOpen(t *testing.T) {
 		if r := removes.Do(request); r.Status != test.status || r.Upstream.Body != test.want || r.Upstream.Has("Content-Encoding") {
 			t.Errorf("%s %.60q: got %d %.60q, want %d %q", test.encoding, test.body, r.Status, r.Upstream.Body, test.status, test.want)
 		}
-		if test.status != 200 && adds.Do(request).Upstream.Body != request.Body {
+		isMalformed := test.status == 400 && len(test.body) < 1000
+		if isMalformed && adds.Do(request).Upstream.Body != request.Body {
 			t.Errorf("%s %.60q: a config without removals changed or refused the body", test.encoding, test.body)
 		}
+	}
+}
+
+func TestNoEditIsSkippedAtALimit(t *testing.T) {
+	const form = "application/x-www-form-urlencoded"
+	padding := strings.Repeat("a", requesttransformer.MaxBody)
+	for _, config := range []string{`{"add":{"body":["b:1"]}}`, `{"append":{"body":["a:1"]}}`, `{"rename":{"body":["a:b"]}}`} {
+		for _, plugin := range []*pdk.Plugin{requesttransformer.Plugin, requesttransformer.Advanced} {
+			p := pdktest.Build(t, pdktest.Options{Plugin: plugin, Config: config})
+			for _, c := range []struct {
+				contentType, encoding, body string
+				status                      int
+			}{
+				{"application/json", "", `{"a":"` + padding + `"}`, 413},
+				{form, "gzip", "a=" + padding, 413},
+				{form, "", strings.Repeat("a=2&", 1001), 400},
+				{form, "compress", "a=2", 415},
+				{"application/json", "", "[1]", 200},
+				{"image/png", "", padding + "a", 200},
+			} {
+				header := [][2]string{{"Content-Type", c.contentType}, {"Content-Encoding", c.encoding}}
+				if r := p.Do(pdktest.Request{Method: "POST", Body: payloadtest.Encode(t, c.encoding, c.body), Header: header}); r.Status != c.status {
+					t.Errorf("%s %s, %s %.20q: got %d, want %d", plugin.Name, config, c.encoding, c.body, r.Status, c.status)
+				}
+			}
+		}
+	}
+
+	p := pdktest.Build(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: `{"http_method":"GET"}`})
+	if r := p.Do(pdktest.Request{Method: "POST", Body: "a=" + padding, Header: [][2]string{{"Content-Type", form}}}); r.Status != 413 {
+		t.Errorf("a form that is too large to become the query gets %d, want 413", r.Status)
 	}
 }

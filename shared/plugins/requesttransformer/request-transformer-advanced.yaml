@@ -1,5 +1,5 @@
 example: {add: {headers: ["X-Gateway:sluice"]}, remove: {querystring: [debug]}}
-failure: A request that [adds `..`](../traffic/routing.md#path-templates) to `replace.uri` gets 400. With `allow`, `remove` or `replace` rules for the body, one that [cannot be edited](../traffic/bodies.md#bodies-that-cannot-be-edited) gets 400, 413 or 415. With `allow` and no [paths or types](../traffic/bodies.md#limits-of-the-advanced-transformers), JSON must be an object of at most 1,000 members.
+failure: A request that [adds `..`](../traffic/routing.md#path-templates) to `replace.uri` gets 400. With rules for the body, one that [cannot be edited](../traffic/bodies.md#bodies-that-cannot-be-edited) gets 400, 413 or 415. With `allow` and no [paths or types](../traffic/bodies.md#limits-of-the-advanced-transformers), JSON must be an object of at most 1,000 members.
 reach_reviewed: true
 cases:
   - config: {remove: {body: [a]}}

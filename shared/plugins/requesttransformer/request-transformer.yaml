@@ -1,6 +1,6 @@
 description: Edits the upstream request after routing, in the order remove, rename, replace, add, append. Values can be [templates](../traffic/bodies.md#templates).
 example: {add: {headers: ["X-Gateway:sluice"]}, remove: {querystring: [debug]}}
-failure: A request that [adds `..`](../traffic/routing.md#path-templates) to `replace.uri` gets 400. With `remove` or `replace` rules for the body, one that [cannot be edited](../traffic/bodies.md#bodies-that-cannot-be-edited) gets 400, 413 or 415.
+failure: A request that [adds `..`](../traffic/routing.md#path-templates) to `replace.uri` gets 400. With rules for the body, one that [cannot be edited](../traffic/bodies.md#bodies-that-cannot-be-edited) gets 400, 413 or 415.
 reach_reviewed: true
 cases:
   - config: {remove: {body: [a]}}

@@ -120,7 +120,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if p.method != "" {
 		x.Upstream.Method = p.method
 		if p.method == "GET" || p.method == "HEAD" || p.method == "TRACE" {
-			formToQuery(x)
+			if err := formToQuery(x); err != nil {
+				return x.Exit(payload.ErrorResponse(err, maxBody))
+			}
 			s.Query = x.Upstream.RawQuery
 		}
 	}
@@ -143,20 +145,20 @@ func (p *plugin) access(x *pdk.Exchange) error {
 
 // formToQuery copies the fields of a form body to the query, because they would be lost when the method
 // changes to one without a body.
-func formToQuery(x *pdk.Exchange) {
+func formToQuery(x *pdk.Exchange) error {
 	if payload.KindOf(x.Request.Header.Get("Content-Type")) != payload.Form {
-		return
+		return nil
 	}
 
 	form, err := payload.ReadRequest(x, maxBody)
 	if err != nil || len(form) == 0 {
-		return
+		return err
 	}
 
 	// Reserve 12 times the form's size: escaping can triple an argument, and the query is built in a
 	// growing buffer.
 	if err := x.ReserveTemporary(12 * int64(len(form))); err != nil {
-		return
+		return err
 	}
 
 	b := []byte(x.Upstream.RawQuery)
@@ -173,6 +175,7 @@ func formToQuery(x *pdk.Exchange) {
 	x.Upstream.RawQuery = string(b)
 	x.Upstream.HasQuery = len(b) > 0
 	_ = x.Retain(2*len(b) + len(form)) // covers the copies in the request line and in x.Text; the data plane handles a failed reservation
+	return nil
 }
 
 func (p *plugin) editHeaders(s *template.Scope) {
@@ -330,7 +333,7 @@ func (p *plugin) editQuery(s *template.Scope) {
 // newArgument returns a query argument that the config sets. It also reports the argument to caches, which could not
 // otherwise detect the edit when the client sent the same value.
 func newArgument(s *template.Scope, name string, t *template.Template) argument {
-	value := t.Value(s)
+	value := t.DecodedValue(s)
 	s.Exchange.DistinguishCaller(name, value)
 	return argument{name, value, true}
 }

@@ -255,3 +255,28 @@ func TestFieldsAreAddedToEveryKindOfEmptyBody(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyInsertedValuesAreEscaped(t *testing.T) {
+	const capture = "a%2Fb&c=d+e f" // of the path /a%2Fb&c=d+e%20f
+	for _, c := range []struct{ config, query, want string }{
+		{`"replace":{"uri":"/item?id=7"}`, "", "/item?id=7"},
+		{`"replace":{"uri":"/item?id=7&a=b%20c"}`, "page=2&id=8&%69d=9", "/item?id=7&a=b%20c&page=2"},
+		{`"replace":{"uri":"?id=7"}`, "", "/old?id=7"},
+		{`"replace":{"uri":"/item?id=7"},"add":{"querystring":["a:1"]}`, "b=2", "/item?id=7&b=2&a=1"},
+		{`"replace":{"uri":"/item$('?id=' .. query_params.v)"}`, "v=1%26admin%3D1", "/item?id=1%26admin%3D1&v=1%26admin%3D1"},
+		{`"replace":{"uri":"/item?file=$(headers.v)"}`, "", "/item?file=../a?b%3D1%23%20%25"},
+		{`"replace":{"uri":"/$(headers.v:sub(4))"}`, "", "/a%3Fb=1%23%20%25"},
+		{`"replace":{"uri":"/$(query_params.v)"},"remove":{"querystring":["v"]}`, "v=a/b%3F%2541", "/a/b%3F%2541"},
+		{`"replace":{"uri":"/$(uri_captures[1])"}`, "", "/a%2Fb&c=d+e%20f"},
+		{`"replace":{"uri":"/?id=$(uri_captures[1])"}`, "", "/?id=a%2Fb%26c%3Dd%2Be%20f"},
+		{`"add":{"querystring":["id:$(uri_captures[1])"]}`, "", "/old?id=a%2Fb%26c%3Dd%2Be%20f"},
+	} {
+		p := pdktest.Build(t, pdktest.Options{Plugin: requesttransformer.Plugin, Config: "{" + c.config + "}"})
+		x := p.NewExchange(pdktest.Request{Path: strings.TrimSuffix("/old?"+c.query, "?"), Header: [][2]string{{"V", "../a?b=1#%20%"}}})
+		x.Captures = pdk.Captures{Names: []string{"", ""}, Values: []string{"/" + capture, capture}}
+		r := pdktest.Run(t, x, []*pdktest.Plugin{p}, func(*pdk.Exchange) pdktest.Response { return pdktest.Response{} })
+		if r.Upstream.URL != c.want {
+			t.Errorf("%s with ?%s: got %d, and the upstream %q, want %q", c.config, c.query, r.Status, r.Upstream.URL, c.want)
+		}
+	}
+}

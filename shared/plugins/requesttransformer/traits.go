@@ -55,8 +55,7 @@ func secretNames(config json.RawMessage) trait.Credentials {
 	for _, part := range []string{"headers", "querystring", "body"} {
 		for _, entry := range trait.ConfigStrings(config, "add."+part, "append."+part, "replace."+part) {
 			name, value, _ := strings.Cut(entry, ":")
-			copiesOne := strings.Contains(value, "$(") && slices.ContainsFunc(templateNames.FindAllString(value, -1), trait.SuggestsCredential)
-			if copiesOne || trait.SuggestsCredential(name) {
+			if setsCredential(name, value) {
 				names = append(names, name)
 			}
 		}
@@ -67,5 +66,18 @@ func secretNames(config json.RawMessage) trait.Credentials {
 			}
 		}
 	}
+	for _, uri := range trait.ConfigStrings(config, "replace.uri") {
+		_, query, _ := strings.Cut(uri, "?")
+		for arg := range strings.SplitSeq(query, "&") {
+			if name, value, _ := strings.Cut(arg, "="); setsCredential(name, value) {
+				names = append(names, name)
+			}
+		}
+	}
 	return trait.Credentials{Local: names}
+}
+
+func setsCredential(name, value string) bool {
+	copiesOne := strings.Contains(value, "$(") && slices.ContainsFunc(templateNames.FindAllString(value, -1), trait.SuggestsCredential)
+	return copiesOne || trait.SuggestsCredential(name)
 }

@@ -6,16 +6,17 @@ import (
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/base/urlpath"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
-// Path is a template for the upstream path.
+// Path is a template for the upstream path, and for arguments that precede the client's query.
 type Path struct {
 	template *Template
-	// outline has a letter in place of each expression.
+	// outline is the path, with a letter in place of each expression.
 	outline string
 	// fixed is the text before the first expression, with a leading slash.
 	fixed string
-	// EscapePercent also escapes percent signs.
+	// EscapePercent also escapes the percent signs of the path.
 	EscapePercent bool
 }
 
@@ -34,28 +35,101 @@ func ParsePath(text string, scripts *[]string) (Path, error) {
 	if len(t.parts) > 0 {
 		fixed += strings.TrimPrefix(t.parts[0].text, "/")
 	}
-	return Path{template: t, outline: outline.String(), fixed: fixed}, nil
+	return Path{template: t, outline: withoutQuery(outline.String()), fixed: withoutQuery(fixed)}, nil
 }
 
-// pathDelimiterEscaper escapes the characters that would end a path.
-var pathDelimiterEscaper = strings.NewReplacer("?", "%3F", "#", "%23")
+func withoutQuery(target string) string {
+	path, _, _ := strings.Cut(target, "?")
+	return path
+}
 
 // Apply sets the upstream path, unless the result is empty. It refuses a request that adds a ".." segment.
 func (t *Path) Apply(s *Scope) error {
-	path := t.template.Value(s)
+	x := s.Exchange
+	path, query := t.expand(s)
+	if urlpath.Climbs(t.outline, path) {
+		return x.WithReason("the rewritten path has a dot segment").Exit(http.StatusBadRequest, "Invalid path")
+	}
+
+	if query != "" {
+		prependQuery(x, query)
+	}
 	if path == "" {
 		return nil
-	}
-	if urlpath.Climbs(t.outline, path) {
-		return s.Exchange.WithReason("the rewritten path has a dot segment").Exit(http.StatusBadRequest, "Invalid path")
-	}
-	if t.EscapePercent {
-		path = strings.ReplaceAll(path, "%", "%25")
 	}
 	if path[0] != '/' {
 		path = "/" + path
 	}
-	s.Exchange.Upstream.FixedPath = t.fixed
-	s.Exchange.Upstream.Path = urlpath.Escape(pathDelimiterEscaper.Replace(path))
+	x.Upstream.FixedPath = t.fixed
+	x.Upstream.Path = path
 	return nil
+}
+
+// The characters that an inserted value must not add to a path or to a query.
+const (
+	pathSyntax  = "?#"
+	querySyntax = "&=+;#"
+)
+
+// expand returns the escaped path and query. Only a "?" in the operator's text starts the query.
+func (t *Path) expand(s *Scope) (string, string) {
+	var path, query strings.Builder
+	inQuery := false
+	t.template.eachPiece(s, func(text string, from origin) {
+		if !inQuery {
+			inPath := text
+			if from == written {
+				inPath, text, inQuery = strings.Cut(text, "?")
+			}
+			path.WriteString(escape(inPath, pathSyntax, from != decoded && !t.EscapePercent))
+		}
+
+		switch {
+		case inQuery && from == written:
+			query.WriteString(escape(text, "#", true))
+		case inQuery:
+			query.WriteString(escape(text, querySyntax, from != decoded))
+		}
+	})
+	return urlpath.Escape(path.String()), urlpath.Escape(query.String())
+}
+
+// escape percent-encodes the characters in syntax, and percent signs. With keepsEscapes, those that begin an escape stay.
+func escape(text, syntax string, keepsEscapes bool) string {
+	if !strings.ContainsAny(text, syntax) && !strings.Contains(text, "%") {
+		return text
+	}
+
+	const hexDigits = "0123456789ABCDEF"
+	b := make([]byte, 0, len(text)+8)
+	for i := range len(text) {
+		c := text[i]
+		isSpecial := c == '%' || strings.IndexByte(syntax, c) >= 0
+		if !isSpecial || (keepsEscapes && startsWithEscape(text[i:])) {
+			b = append(b, c)
+			continue
+		}
+		b = append(b, '%', hexDigits[c>>4], hexDigits[c&15])
+	}
+	return string(b)
+}
+
+func startsWithEscape(text string) bool {
+	return len(text) >= 3 && text[0] == '%' && strings.Trim(text[1:3], "0123456789ABCDEFabcdef") == ""
+}
+
+// prependQuery puts the template's arguments before the client's. It drops the client's arguments of the same names,
+// because many servers use the last value.
+func prependQuery(x *pdk.Exchange, query string) {
+	kept := x.Upstream.RawQuery
+	for arg, rest, ok := pdk.NextArg(query); ok; arg, rest, ok = pdk.NextArg(rest) {
+		kept = pdk.WithoutQueryArg(&x.Text, kept, pdk.Unescape(&x.Text, arg.Name))
+	}
+	x.DistinguishCaller("?", query) // a cache could not detect the edit if the client has sent the same arguments
+
+	if kept != "" {
+		query = x.Text.Concat(query, "&", kept)
+	}
+	x.Upstream.RawQuery = query
+	x.Upstream.HasQuery = true
 }

@@ -268,6 +268,20 @@ func (s *scanner) scanQuotedString() (string, error) {
 	return strings.ReplaceAll(text, `\\`, `\`), nil
 }
 
+// origin says where a piece of a template's result comes from, and so what its special characters mean.
+type origin uint8
+
+const (
+	// written is the operator's own text.
+	written origin = iota
+	// decoded is a value whose percent signs stand for themselves: a query argument or a consumer's field.
+	decoded
+	// captured is a part of the normalized path, in which reserved characters are still escaped.
+	captured
+	// received is a header or the result of Lua. It may hold a URL with escapes.
+	received
+)
+
 // Value evaluates the template. An expression without a value yields the empty string.
 func (t *Template) Value(s *Scope) string {
 	if text, ok := t.literal(); ok {
@@ -275,34 +289,71 @@ func (t *Template) Value(s *Scope) string {
 	}
 
 	var b strings.Builder
+	t.eachPiece(s, func(text string, _ origin) { b.WriteString(text) })
+	return b.String()
+}
+
+// DecodedValue is like Value, for a result that will be escaped. It decodes captures, which would otherwise be escaped twice.
+func (t *Template) DecodedValue(s *Scope) string {
+	if text, ok := t.literal(); ok {
+		return text
+	}
+
+	var b strings.Builder
+	t.eachPiece(s, func(text string, from origin) {
+		if from == captured {
+			text = pdk.Unescape(&s.Exchange.Text, strings.ReplaceAll(text, "+", "%2B"))
+		}
+		b.WriteString(text)
+	})
+	return b.String()
+}
+
+// eachPiece passes the pieces of the template's result to use, in order.
+func (t *Template) eachPiece(s *Scope, use func(text string, from origin)) {
 	for i := range t.parts {
 		p := &t.parts[i]
-		b.WriteString(p.text)
+		if p.text != "" {
+			use(p.text, written)
+		}
 		if p.script > 0 && p.script <= len(s.computed) {
 			v, _ := s.computed[p.script-1].(string)
-			b.WriteString(v)
+			use(v, received)
 		}
 		for _, operands := range p.alternatives {
-			if v, ok := concatOperands(operands, s); ok {
-				b.WriteString(v)
+			if useOperands(operands, s, use) {
 				break
 			}
 		}
 	}
-
-	return b.String()
 }
 
-func concatOperands(operands []operand, s *Scope) (string, bool) {
-	var out strings.Builder
+// useOperands passes the values of a concatenation to use if all of them exist, and reports whether they do.
+func useOperands(operands []operand, s *Scope, use func(text string, from origin)) bool {
+	values := make([]string, 0, 4)
 	for i := range operands {
 		v, ok := operands[i].value(s)
 		if !ok {
-			return "", false
+			return false
 		}
-		out.WriteString(v)
+		values = append(values, v)
 	}
-	return out.String(), true
+	for i, v := range values {
+		use(v, operands[i].origin())
+	}
+	return true
+}
+
+func (o *operand) origin() origin {
+	switch {
+	case o.literal != nil:
+		return written
+	case o.table == "uri_captures":
+		return captured
+	case o.table == "headers":
+		return received
+	}
+	return decoded
 }
 
 func (o *operand) value(s *Scope) (string, bool) {
