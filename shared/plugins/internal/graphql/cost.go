@@ -89,7 +89,7 @@ func (p *pricer) field(parent string, f *ast.Field) (cost float64) {
 		return p.plain + p.selections("__", f.SelectionSet)
 	}
 	if declared == nil {
-		return p.fail(errUnknownField)
+		return p.fail(fmt.Errorf("%w: %.64q", errUnknownField, f.Name))
 	}
 	p.steps += len(declared.resolvers)
 	if p.steps > maxSteps {
