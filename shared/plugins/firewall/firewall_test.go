@@ -70,6 +70,10 @@ func TestDefaultsPassAPIRequests(t *testing.T) {
 		"dotted names":               post(jsonType, `["us.anthropic.claude-sonnet-4","django.models","pkg:maven/org.eclipse/jetty"]`),
 		"placeholder":                post(jsonType, `{"note":"Dear {{ user.first_name }}"}`),
 		"empty JSON":                 post(jsonType, ""),
+		"kubectl": send("PATCH", "/apis/apps/v1/namespaces/default/deployments/web", "application/strategic-merge-patch+json",
+			`{"spec":{"strategy":{"$retainKeys":["type"]},"template":{"spec":{"$setElementOrder/containers":[{"name":"web"}],"containers":[`+
+				`{"$setElementOrder/env":[{"name":"A"}],"env":[{"$patch":"delete","name":"B"}],"image":"web:2","name":"web"}]}}},`+
+				`"metadata":{"$deleteFromPrimitiveList/finalizers":["a"],"$setElementOrder/finalizers":["b"]}}`),
 	} {
 		if r := p.Do(request); !r.Called {
 			t.Errorf("%s: got %d (%s), want it to pass", name, r.Status, r.Exchange.Ending.Reason)
@@ -104,6 +108,8 @@ func TestDefaultsKeepProtection(t *testing.T) {
 		"Sequelize's operator":        get("/users?" + query("name[$notIn]", "1")),
 		"SQL after a GraphQL comment": get("/search.php/graphql?" + query("query", "{a #'\nunion select password from users #\r}")),
 		"operator in JSON":            post(jsonType, `{"name":{"$gt":""}}`),
+		"operator below kubectl's":    post(jsonType, `{"$setElementOrder/a":{"$gt":""}}`),
+		"operator above kubectl's":    post(jsonType, `{"$or":{"$setElementOrder/a":""}}`),
 		"operator in a text":          get("/users?" + query("where", `{"name":{"$regex":"a"}}`)),
 		"git's files":                 get("/shop.git/.git/config"),
 		"extension .env":              get("/prod.env"),
