@@ -18,8 +18,9 @@ type RouteFilters struct {
 	IngressNginx    *NginxFilter    `json:"ingress_nginx,omitempty"`
 	PreservePath    bool            `json:"preserve_path,omitempty"`
 	ForwardHostPort bool            `json:"forward_host_port,omitempty"`
-	// RewriteRedirects maps the Location and cookie paths of a response back to the client's URL.
-	RewriteRedirects bool `json:"rewrite_redirects,omitempty"`
+	// RewriteRedirects maps the Location and cookie paths of a response back to the client's URL. If it is nil, only
+	// a redirect to the upstream's own host is mapped.
+	RewriteRedirects *bool `json:"rewrite_redirects,omitempty"`
 }
 
 // HeaderFilter removes, then sets, then adds headers.
@@ -68,7 +69,7 @@ func routeFiltersField(description string) schema.Field {
 		extraField(schema.Field{Name: "preserve_path", Type: schema.Boolean}, "Forward the path as the client sent it, with its repeated slashes and escapes."),
 		extraField(schema.Field{Name: "forward_host_port", Type: schema.Boolean}, "Keep the port of the client's Host header in X-Forwarded-Host."),
 		extraField(schema.Field{Name: "rewrite_redirects", Type: schema.Boolean},
-			"Map the upstream's redirects and cookie paths back to the client's host and path prefix."),
+			"Map the upstream's redirects and cookie paths back to the client's host and path prefix. Unset, only redirects to the upstream's own host are mapped."),
 	).Named("filters")
 	f.Checks = []schema.EntityCheck{{MutuallyExclusive: []string{"rewrite", "redirect"}}}
 	return extraField(f, description)

@@ -116,6 +116,7 @@ func (rc *requestContext) refresh(x *pdk.Exchange, finish func()) {
 		return
 	}
 
+	rc.mapOwnRedirect(x)
 	rc.response.substituteCached(x)
 	rc.p.headers.PrepareResponse(x)
 	rc.response.runCapturePhases(x)

@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/forward"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/mirror"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routefilter"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/routing"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
@@ -72,10 +73,27 @@ func (p *Proxy) callUpstream(rc *requestContext, x *pdk.Exchange, r Responder) f
 	if result == forward.ResponseReady && x.Failover != nil {
 		result = rc.upstream.Failover(x, r, &pluginHeaders)
 	}
+	if result == forward.ResponseReady && x.Response.Status/100 == 3 {
+		rc.mapOwnRedirect(x)
+	}
 	if result == forward.ResponseReady && x.Cache != nil {
 		rc.response.substituteCached(x)
 	}
 	return result
+}
+
+// mapOwnRedirect brings a redirect to the upstream's own host back to the gateway. It precedes the caches, because a hit
+// does not know which host was sent.
+//
+//go:noinline
+func (rc *requestContext) mapOwnRedirect(x *pdk.Exchange) {
+	var filters routefilter.List
+	if rules := rc.route.Chain.Rules; rules != nil {
+		filters = rules.Filters
+	}
+	if rc.route.Service != nil {
+		filters.MapOwnRedirect(x, rc.upstream.SentHost(x), rc.route.Service.Base)
+	}
 }
 
 // prepareCall tells the upstream call what the earlier steps have found.

@@ -55,7 +55,7 @@ func (u *Call) describeLoopback(fault *transport.Error) string {
 // describeConnection returns the property of the connection that a fault points to, or "".
 func (u *Call) describeConnection(x *pdk.Exchange, fault *transport.Error) string {
 	up := x.Upstream
-	up.HostHeader = u.sentHost(x)
+	up.HostHeader = u.SentHost(x)
 	endpoint := u.endpointFor(x, &up, u.peer)
 	key := endpoint.Key()
 
@@ -137,11 +137,11 @@ func (u *Call) DescribeHost(x *pdk.Exchange) string {
 	if origin == byPlugin {
 		return maskedHost
 	}
-	return x.Text.Concat(requestlog.Quote(&x.Text, u.sentHost(x)), " (from ", origin, ")")
+	return x.Text.Concat(requestlog.Quote(&x.Text, u.SentHost(x)), " (from ", origin, ")")
 }
 
-// sentHost returns the Host header of the last attempt.
-func (u *Call) sentHost(x *pdk.Exchange) string { return cmp.Or(x.Upstream.HostHeader, u.hedgedHost) }
+// SentHost returns the Host header of the last attempt.
+func (u *Call) SentHost(x *pdk.Exchange) string { return cmp.Or(x.Upstream.HostHeader, u.hedgedHost) }
 
 // isClientHost reports whether host was sent because of preserve_host.
 func (u *Call) isClientHost(x *pdk.Exchange, host string) bool {
@@ -149,9 +149,9 @@ func (u *Call) isClientHost(x *pdk.Exchange, host string) bool {
 	return u.hostFixed && u.Route.ClientHost.IsPreserved() && asReceived
 }
 
-// hostOrigin says what chose sentHost.
+// hostOrigin says what chose SentHost.
 func (u *Call) hostOrigin(x *pdk.Exchange) string {
-	host := u.sentHost(x)
+	host := u.SentHost(x)
 	filters := u.Route.Entity.Filters
 	switch {
 	case u.isClientHost(x, host):

@@ -13,7 +13,7 @@ import (
 
 // RewriteRedirects applies rewrite_redirects to a response of the upstream.
 func (l List) RewriteRedirects(x *pdk.Exchange) {
-	enabled := slices.ContainsFunc(l, func(f *filters) bool { return f.RewriteRedirects })
+	enabled := slices.ContainsFunc(l, func(f *filters) bool { return f.RewriteRedirects != nil && *f.RewriteRedirects })
 	if !enabled || x.Source != pdk.SourceUpstream {
 		return
 	}
@@ -54,8 +54,8 @@ func clientLocation(x *pdk.Exchange, location string) string {
 		return location
 	}
 
-	path = clientPath(x, path)
-	if strings.IndexAny(path[1:], "/\\\t") == 0 { // a browser could read what follows as a host
+	path, _ = clientPath(x, path)
+	if startsWithHost(path) {
 		return location
 	}
 	if asksForHTTPS { // a path alone would loop
@@ -63,6 +63,9 @@ func clientLocation(x *pdk.Exchange, location string) string {
 	}
 	return x.Text.Concat(path, query)
 }
+
+// startsWithHost reports whether a browser could read the start of a path as a host.
+func startsWithHost(path string) bool { return strings.IndexAny(path[1:], "/\\\t") == 0 }
 
 // isPublicHTTPS reports whether an HTTPS URL names the client's host on the default port, and so not the upstream.
 func isPublicHTTPS(x *pdk.Exchange, name string, port int) bool {
@@ -127,7 +130,8 @@ func clientCookie(x *pdk.Exchange, cookie string) string {
 		name, path, _ := strings.Cut(attribute, "=")
 		path = strings.TrimSpace(path)
 		if pdk.EqualFold(strings.TrimSpace(name), "Path") && len(path) > 1 && path[0] == '/' {
-			path = strings.ReplaceAll(clientPath(x, path), ";", "%3B") // the client's prefix must not add attributes
+			path, _ = clientPath(x, path)
+			path = strings.ReplaceAll(path, ";", "%3B") // the client's prefix must not add attributes
 			return x.Text.Concat(strings.TrimSuffix(cookie, rest), "; Path=", path, after)
 		}
 		rest = after
@@ -135,18 +139,19 @@ func clientCookie(x *pdk.Exchange, cookie string) string {
 	return cookie
 }
 
-// clientPath reverses, for another path of the upstream, the change that was made to the request's path.
-func clientPath(x *pdk.Exchange, path string) string {
+// clientPath reverses, for another path of the upstream, the change that was made to the request's path. A path
+// that the client cannot reach in that way stays.
+func clientPath(x *pdk.Exchange, path string) (_ string, reachable bool) {
 	client, upstream := differingPrefixes(x.Request.Path, urlpath.Normalize(x.Upstream.Path))
 	client = urlpath.Escape(client)
 	rest, reachable := cutSegments(path, urlpath.Escape(upstream))
 	if !reachable {
-		return path
+		return path, false
 	}
 	if _, hasPrefix := cutSegments(path, client); hasPrefix && upstream == "" { // from X-Forwarded-Prefix or Referer
-		return path
+		return path, true
 	}
-	return cmp.Or(x.Text.Concat(client, rest), "/")
+	return cmp.Or(x.Text.Concat(client, rest), "/"), true
 }
 
 // differingPrefixes removes the segments with which both paths end.

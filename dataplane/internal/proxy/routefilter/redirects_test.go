@@ -9,7 +9,7 @@ import (
 
 func TestRewriteRedirects(t *testing.T) {
 	const location, cookie, same = "Location", "Set-Cookie", ""
-	list := List{{RouteFilters: &entity.RouteFilters{RewriteRedirects: true}}}
+	list := List{{RouteFilters: &entity.RouteFilters{RewriteRedirects: new(true)}}}
 	for _, c := range []struct{ client, upstream, header, value, want string }{
 		{"/app/a", "/a", location, "/login?to=http://b//c#d", "/app/login?to=http://b//c#d"},
 		{"/app", "/", location, "/", "/app/"},
