@@ -391,6 +391,9 @@ type Request struct {
 	// Client is the real client address, which differs from Peer behind a trusted proxy.
 	// Local is the local address of the connection.
 	Peer, Client, Local netip.AddrPort
+	// Disputed has the addresses in X-Real-IP and X-Forwarded-For if [Request.IsClientDisputed].
+	// For the host.
+	Disputed [2]netip.Addr
 	// Port is the port that clients connect to. It is the port of Local, translated by the port_maps
 	// setting.
 	Port int
@@ -403,6 +406,9 @@ type Request struct {
 	ViaTCPProxy bool
 	// Trusted reports whether the X-Forwarded-* headers count, because [Request.Sender] is in trusted_ips.
 	Trusted bool
+	// IsClientGuessed reports whether Client or Disputed comes from headers that no setting names.
+	// For the host.
+	IsClientGuessed bool
 
 	// ForwardedProto, ForwardedHost and ForwardedPort describe the client's original request. They come
 	// from the headers of a trusted proxy, or otherwise from this request.

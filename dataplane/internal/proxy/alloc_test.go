@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/counters"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/clientaddr"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/directives"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
 // TestAllocations checks that a proxied request does not allocate, even with traffic metrics on.
@@ -154,5 +157,17 @@ func TestLateVisitDoesNotAllocate(t *testing.T) {
 	}
 	if got := testing.AllocsPerRun(500, once); got > 0 {
 		t.Errorf("%v allocations a request, want 0", got)
+	}
+}
+
+func TestGuessingTheClientDoesNotAllocate(t *testing.T) {
+	r := clientaddr.Resolver{TrustUnix: true, Directives: new(directives.Current)}
+	r.Directives.Store(directives.Default())
+	x := new(pdk.Exchange)
+	x.Request.Header.Add("X-Real-IP", "192.0.2.1")
+	x.Request.Header.Add("X-Forwarded-For", "192.0.2.9, 192.0.2.1")
+	got := testing.AllocsPerRun(100, func() { r.Resolve(x) })
+	if client := x.Request.Client.Addr().String(); got > 0 || client != "192.0.2.1" {
+		t.Errorf("found %s with %v allocations, want 192.0.2.1 with 0", client, got)
 	}
 }

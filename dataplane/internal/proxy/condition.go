@@ -27,7 +27,12 @@ func (rc *requestContext) conditionMetInRewrite(i *plan.Instance) bool {
 }
 
 func (rc *requestContext) evalCondition(i *plan.Instance) bool {
-	ok, err := rc.evalInAnyForm(i)
+	eval := (*requestContext).evalInAnyForm
+	if rc.x.Request.IsClientDisputed() {
+		eval = (*requestContext).evalDisputed
+	}
+
+	ok, err := eval(rc, i)
 	switch {
 	case err == nil:
 	case i.IsLogOnly():

@@ -238,7 +238,7 @@ func TestForwardProxyRequests(t *testing.T) {
 		g          *gateway
 		mode, want string
 	}{
-		{trusting, "append", "[192.0.2.1, 127.0.0.1] [127.0.0.1]"},
+		{trusting, "append", "[192.0.2.1, 127.0.0.1] [192.0.2.1]"},
 		{trusting, "transparent", "[192.0.2.1] []"},
 		{trusting, "delete", "[] []"},
 		{g, "append", "[127.0.0.1] [127.0.0.1]"},

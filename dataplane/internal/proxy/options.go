@@ -32,7 +32,7 @@ type Options struct {
 
 	// TrustedIPs are the peers whose X-Forwarded-* headers are trusted.
 	// TrustUnix also trusts peers on Unix sockets.
-	// RealIPHeader is the header in which a trusted peer passes the client address.
+	// RealIPHeader is the header in which a trusted peer passes the client address; "" means X-Real-IP or X-Forwarded-For.
 	// RealIPRecursive selects the last untrusted address in that header instead of the last address.
 	TrustedIPs      []netip.Prefix
 	TrustUnix       bool

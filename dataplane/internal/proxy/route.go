@@ -32,11 +32,20 @@ func (p *Proxy) routeRequest(rc *requestContext, x *pdk.Exchange) {
 // response and returns false. If the route does not allow the client's protocol, it sets an error
 // response or redirect but returns true.
 func (p *Proxy) matchRoute(rc *requestContext, x *pdk.Exchange) bool {
-	route, ok := rc.search.Find(rc.plan, x)
+	var route *plan.Route
+	var ok bool
+	if x.Request.IsClientDisputed() {
+		route, ok = rc.findDisputedRoute()
+	} else {
+		route, ok = rc.search.Find(rc.plan, x)
+	}
 	if !ok {
-		rc.search.Fail(rc.plan, x, p.log)
+		if !x.Exited() {
+			rc.search.Fail(rc.plan, x, p.log)
+		}
 		return false
 	}
+
 	if rc.lineage.HasParent() {
 		rc.lineage.ConfineToParent(x, route)
 		if x.Exited() {

@@ -4,6 +4,7 @@ package firewall
 
 import (
 	"context"
+	"regexp"
 	"strings"
 	"time"
 
@@ -46,7 +47,12 @@ type plugin struct {
 	log          hclog.Logger
 	// passive means that the config refuses no request.
 	passive bool
+	// judgesAddress is set if a rule tests the client's address.
+	judgesAddress bool
 }
+
+// addressVariable matches the client's address as a rule's target, but not in a macro such as %{REMOTE_ADDR}.
+var addressVariable = regexp.MustCompile(`(?im)^[^#\n]*[\s|"]REMOTE_(?:ADDR|HOST)\b`)
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	p, err := newPlugin(env, c)
@@ -93,6 +99,7 @@ func newPlugin(env pdk.Env, c config) (*plugin, error) {
 		log:      env.Logger(),
 		passive:  env.LogOnly() || !program.canRefuse,
 	}
+	p.judgesAddress = addressVariable.MatchString(c.Rules)
 	for _, path := range c.GraphQLPaths {
 		p.graphQLPaths = append(p.graphQLPaths, newWildcard(strings.ToLower(strings.TrimSuffix(path, "/"))))
 	}

@@ -64,6 +64,10 @@ func (p *plugin) newInspection(x *pdk.Exchange) *inspection {
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
+	if p.judgesAddress && !p.passive && x.Request.IsClientDisputed() { // the rules would see the proxy's address
+		return x.RefuseDisputed("a rule with REMOTE_ADDR")
+	}
+
 	in := p.newInspection(x)
 	defer in.close()
 

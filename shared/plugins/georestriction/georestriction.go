@@ -5,7 +5,9 @@ package georestriction
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"net/http"
+	"net/netip"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -83,9 +85,23 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	switch {
 	case len(p.allow) == 0 && len(p.deny) == 0:
 		return nil
-	case err != nil:
+	case err == nil && p.admits(country):
+		return nil
+	case err != nil && !errors.Is(err, pdk.ErrClientDisputed):
 		return x.WithReason(err.Error()).Fail(http.StatusServiceUnavailable, "Cannot determine the client's country")
-	case p.admits(country):
+	}
+	return p.checkEachAddress(x)
+}
+
+// checkEachAddress refuses a client unless each address that it may have is in an admitted country.
+func (p *plugin) checkEachAddress(x *pdk.Exchange) error {
+	var country string
+	address, refused := x.Request.RefusedClient(func(a netip.Addr) bool {
+		var err error
+		country, err = x.CountryOf(a)
+		return err == nil && p.admits(country)
+	})
+	if !refused {
 		return nil
 	}
 
@@ -93,7 +109,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	if message == "" {
 		message = x.Text.Concat("Country not allowed: ", cmp.Or(country, "unknown"))
 	}
-	return x.WithReason(p.describe(x, country)).Fail(p.Status, message)
+	return x.WithReason(p.describe(x, address, country)).Fail(p.Status, message)
 }
 
 func (p *plugin) admits(country string) bool {
@@ -109,9 +125,9 @@ func (p *plugin) admits(country string) bool {
 }
 
 // describe returns the reason for a refusal.
-func (p *plugin) describe(x *pdk.Exchange, country string) string {
+func (p *plugin) describe(x *pdk.Exchange, client netip.Addr, country string) string {
 	t := &x.Text
-	address := reason.ClientAddress(x)
+	address := reason.ClientAddress(x, client)
 	forwarding := reason.IgnoredForwarding(&x.Request)
 	switch {
 	case country == "":

@@ -1,5 +1,5 @@
 example: {allow: [10.0.0.0/8]}
-failure: A denied client gets `status`, 403 by default. [Behind a load balancer](../traffic/load-balancers.md), list it in `trusted_ips` and set `real_ip_header = X-Forwarded-For`; the default is `X-Real-IP`. Otherwise the balancer's own address is checked. Behind several proxies, list them all and add `real_ip_recursive = on`.
+failure: A denied client gets `status`, 403 by default. [Behind a load balancer](../traffic/load-balancers.md), list it in `trusted_ips`, or the balancer's own address is checked.
 reach_reviewed: true
 form: {allow: [10.0.0.0/8]}
 cases:

@@ -108,14 +108,21 @@ func unmapPrefix(p netip.Prefix) netip.Prefix {
 	return netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
 }
 
+func (p *plugin) admits(a netip.Addr) bool {
+	a = a.Unmap().WithZone("") // drop the IPv6 zone, because netip.Prefix.Contains is false for addresses with one
+	return a.IsValid() && !p.deny.Contains(a) && (p.allow.Len() == 0 || p.allow.Contains(a))
+}
+
 func (p *plugin) checkClientIP(x *pdk.Exchange) error {
-	a := x.Request.Client.Addr().Unmap().WithZone("") // drop the IPv6 zone, because netip.Prefix.Contains is false for addresses with one
+	a, refused := x.Request.RefusedClient(p.admits)
+	if !refused {
+		return nil
+	}
+
+	a = a.Unmap().WithZone("")
 	if !a.IsValid() {
 		return x.WithReason("the client has no IP address, as on a Unix socket, to compare with allow and deny").
 			Fail(403, "Cannot identify the client IP address, unix domain sockets are not supported.")
-	}
-	if !p.deny.Contains(a) && (p.allow.Len() == 0 || p.allow.Contains(a)) {
-		return nil
 	}
 	message := p.message
 	if message == "" {
@@ -127,7 +134,7 @@ func (p *plugin) checkClientIP(x *pdk.Exchange) error {
 // describe returns the reason for refusing an address.
 func (p *plugin) describe(x *pdk.Exchange, a netip.Addr) string {
 	t := &x.Text
-	address := reason.ClientAddress(x)
+	address := reason.ClientAddress(x, a)
 	if i := p.deny.Index(a); i >= 0 {
 		return reason.Format(t, "the client address is in deny: %v matches %v%v", address, p.config.Deny[i], reason.IgnoredForwarding(&x.Request))
 	}

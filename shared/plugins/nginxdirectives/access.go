@@ -88,8 +88,17 @@ func (r *request) allowed() bool {
 	for b.access == nil && b.parent != nil {
 		b = b.parent
 	}
-	i := b.accessIndex.first(r.x.Request.Client.Addr())
-	return i < 0 || b.access[i].allow
+	_, refused := r.x.Request.RefusedClient(func(a netip.Addr) bool {
+		i := b.accessIndex.first(a)
+		return i < 0 || b.access[i].allow
+	})
+	return !refused
+}
+
+// isExempt reports whether the client is in connection_exempt.
+func (p *plugin) isExempt(x *pdk.Exchange) bool {
+	_, limited := x.Request.RefusedClient(p.exempt.contains)
+	return !limited
 }
 
 // connections counts the requests in flight in one zone, as nginx's limit_conn does.
@@ -107,7 +116,7 @@ type client struct {
 func (p *plugin) admit(x *pdk.Exchange) bool {
 	who := client{x.Workspace, x.Request.Client.Addr().Unmap()}
 	zone := p.connections
-	if zone == nil || p.exempt.contains(who.address) {
+	if zone == nil || p.isExempt(x) {
 		return true
 	}
 	zone.mu.Lock()

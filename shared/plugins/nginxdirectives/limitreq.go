@@ -121,7 +121,7 @@ func (t *bucketTable) take(key bucketKey, l requestLimit, now time.Time) bool {
 // limitRequests responds to a request that exceeds request_limit.
 func (p *plugin) limitRequests(x *pdk.Exchange) error {
 	address := x.Request.Client.Addr().Unmap()
-	if p.RequestLimit.Second+p.RequestLimit.Minute == 0 || p.exempt.contains(address) {
+	if p.RequestLimit.Second+p.RequestLimit.Minute == 0 || p.isExempt(x) {
 		return nil
 	}
 	fits := p.buckets.take(bucketKey{client: client{x.Workspace, address}, zone: p.ConnectionZone}, p.RequestLimit, x.Start)

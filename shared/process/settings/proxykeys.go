@@ -100,9 +100,8 @@ var proxyKeys = []Key{
 		Name:        "real_ip_header",
 		Also:        []string{"nginx_http_real_ip_header", "nginx_proxy_real_ip_header"},
 		Kind:        String,
-		Default:     "X-Real-IP",
 		Planes:      DataPlane,
-		Description: "Header, or proxy_protocol, in which a trusted peer sends the client's IP address.",
+		Description: "Header, or proxy_protocol, in which a trusted peer sends the client's IP address. Unset, it is X-Real-IP or X-Forwarded-For, and address rules must admit both if they differ.",
 	},
 	{
 		Name:        "real_ip_recursive",
@@ -110,7 +109,7 @@ var proxyKeys = []Key{
 		Kind:        Bool,
 		Default:     "off",
 		Planes:      DataPlane,
-		Description: "Use the last untrusted address in real_ip_header.",
+		Description: "Use the last untrusted address in real_ip_header, if that is set.",
 	},
 	{
 		Name:        "headers",

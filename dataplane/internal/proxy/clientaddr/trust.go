@@ -55,10 +55,12 @@ func (r *Resolver) identifyClient(q *pdk.Request) {
 		}
 	}
 
-	if r.RealIPHeader == "" || strings.EqualFold(r.RealIPHeader, "proxy_protocol") {
-		return
+	switch {
+	case q.IsClientDisputed(): // a subrequest has its parent's client
+	case r.RealIPHeader == "":
+		guessClient(q, t)
+	case !strings.EqualFold(r.RealIPHeader, "proxy_protocol"):
+		var values [8]string
+		q.Client = serverblock.RealIP(q.Client, q.Header.Values(values[:0], r.RealIPHeader), r.RealIPRecursive, t.mayNameClient)
 	}
-
-	var values [8]string
-	q.Client = serverblock.RealIP(q.Client, q.Header.Values(values[:0], r.RealIPHeader), r.RealIPRecursive, t.mayNameClient)
 }

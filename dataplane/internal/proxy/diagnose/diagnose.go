@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/counters"
+	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/clientaddr"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/forward"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/loop"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/observe"
@@ -115,6 +116,9 @@ func (f *Facts) diagnose(x *pdk.Exchange, failure int) (status int) {
 
 	if e.Source == sourcePlugin && status == 429 {
 		reason = x.Text.Concat(reason, describeSharedAddress(x))
+	}
+	if e.Source == sourcePlugin || (e.Source == sourceGateway && status == 403) {
+		reason = x.Text.Concat(reason, clientaddr.DescribeDispute(x))
 	}
 	if f.Reading != nil {
 		reason = x.Text.Concat(reason, "; ", f.Reading.Describe(&x.Text))

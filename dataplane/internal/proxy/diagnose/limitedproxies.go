@@ -57,7 +57,7 @@ func ignoresForwardedClient(q *pdk.Request) bool {
 // describeSharedAddress returns a clause for the reason of a plugin's 429 if its client has a proxy's address, or "".
 func describeSharedAddress(x *pdk.Exchange) string {
 	switch q := &x.Request; {
-	case x.Consumer != nil || !ignoresForwardedClient(q):
+	case x.Consumer != nil, q.IsClientDisputed(), !ignoresForwardedClient(q):
 		return ""
 	case q.Trusted:
 		return "; the client has its proxy's address, because the header that real_ip_header names gave no other"

@@ -58,20 +58,20 @@ func (c *Current) Upstreams(x *pdk.Exchange) *settings.Upstreams {
 // DeniesRequest reports whether the allow and deny rules of proxy_listen refuse the client.
 func (c *Current) DeniesRequest(q *pdk.Request) bool {
 	l := &c.Load().requestAccess
-	return len(l.rules) > 0 && l.denies(accessRuleAddr(q))
+	return len(l.rules) > 0 && l.deniesClient(q)
 }
 
 // DeniesStream is DeniesRequest for the rules of stream_listen.
 func (c *Current) DeniesStream(q *pdk.Request) bool {
 	l := &c.Load().streamAccess
-	return len(l.rules) > 0 && l.denies(accessRuleAddr(q))
+	return len(l.rules) > 0 && l.deniesClient(q)
 }
 
-// accessRuleAddr returns the client address to check against allow and deny rules. For a client on a
-// Unix socket, recognized by port 0, it returns the zero address.
-func accessRuleAddr(q *pdk.Request) netip.Addr {
-	if q.Peer.Port() == 0 && q.Client == q.Peer {
-		return netip.Addr{}
+// deniesClient checks a request's client. One on a Unix socket, recognized by port 0, has the zero address.
+func (l *accessList) deniesClient(q *pdk.Request) bool {
+	if q.Peer.Port() == 0 && q.Client == q.Peer && !q.IsClientDisputed() {
+		return l.denies(netip.Addr{})
 	}
-	return q.Client.Addr()
+	_, refused := q.RefusedClient(func(a netip.Addr) bool { return !l.denies(a) })
+	return refused
 }

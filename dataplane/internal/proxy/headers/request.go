@@ -1,6 +1,7 @@
 package headers
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -177,7 +178,7 @@ func isDefaultPort(scheme string, port int) bool {
 func DescribesConnection(name, realIPHeader string) bool {
 	name = strings.ToLower(name)
 	return name == "host" || name == "content-length" || name == "expect" || message.HopByHop(name) ||
-		strings.HasPrefix(name, "x-forwarded-") || pdk.EqualFold(name, realIPHeader)
+		strings.HasPrefix(name, "x-forwarded-") || pdk.EqualFold(name, cmp.Or(realIPHeader, "X-Real-IP"))
 }
 
 // Contains reports whether fields has a header with the name and value of f.

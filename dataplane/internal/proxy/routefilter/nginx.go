@@ -120,9 +120,9 @@ func (n *nginxFilter) resolveClient(x *pdk.Exchange) (host string) {
 	}
 
 	fromProxy := n.proxies.contains(q.Client.Addr())
-	if fromProxy && n.config.RealIPHeader != proxyProtocol {
-		var values [8]string
-		q.Client = serverblock.RealIP(q.Client, h.Values(values[:0], n.realIPHeader), true, n.proxies.contains)
+	overridesGuess := q.IsClientGuessed && n.proxies.contains(q.Sender().Addr()) // the filter's header is spelled out
+	if (fromProxy || overridesGuess) && n.config.RealIPHeader != proxyProtocol {
+		n.readClient(q)
 	}
 	if n.config.ForwardedFor == "replace" && !q.Trusted {
 		const maxIPLength = 46 // INET6_ADDRSTRLEN
@@ -139,6 +139,16 @@ func (n *nginxFilter) resolveClient(x *pdk.Exchange) (host string) {
 		n.obeyProxyPort(x)
 	}
 	return host
+}
+
+// readClient takes the client from the filter's header, if that names one.
+func (n *nginxFilter) readClient(q *pdk.Request) {
+	var values [8]string
+	client := serverblock.RealIP(netip.AddrPort{}, q.Header.Values(values[:0], n.realIPHeader), true, n.proxies.contains)
+	if client.IsValid() {
+		q.Client = client
+		q.Disputed = [2]netip.Addr{}
+	}
 }
 
 // TrustProxyHeader makes the source in the PROXY header the request's sender. The source also becomes the
@@ -184,7 +194,8 @@ func obeyForwardedHeaders(x *pdk.Exchange, fromProxy bool) {
 
 // blocks reports whether the request is on one of the block lists.
 func (n *nginxFilter) blocks(q *pdk.Request) bool {
-	return n.blocked.contains(q.Client.Addr()) || mayMatch(n.userAgents, &q.Header, "User-Agent") || mayMatch(n.referers, &q.Header, "Referer")
+	_, isBlocked := q.RefusedClient(func(a netip.Addr) bool { return !n.blocked.contains(a) })
+	return isBlocked || mayMatch(n.userAgents, &q.Header, "User-Agent") || mayMatch(n.referers, &q.Header, "Referer")
 }
 
 func mayMatch(r *schema.Regex, h *pdk.Header, name string) bool {

@@ -100,6 +100,7 @@ func requestOnConnectionOf(from *pdk.Request, target string) pdk.Request {
 		Scheme:         strings.Clone(from.Scheme),
 		Peer:           from.Peer,
 		Client:         from.Client,
+		Disputed:       from.Disputed,
 		Local:          from.Local,
 		ProxyHeader:    from.ProxyHeader,
 		SNI:            strings.Clone(from.SNI),

@@ -71,7 +71,7 @@ func Start(x *pdk.Exchange, nodeToken string) *Tree {
 	if filter != "*" {
 		return nil
 	}
-	local := x.Request.Client.Addr().Unmap().IsLoopback()
+	local := x.Request.Client.Addr().Unmap().IsLoopback() && !x.Request.IsClientDisputed()
 	if !local {
 		validToken := nodeToken != "" && subtle.ConstantTimeCompare([]byte(token), []byte(nodeToken)) == 1
 		if !validToken {

@@ -1,13 +1,17 @@
 package reason
 
-import "github.com/sluice-gateway/sluice/shared/pdk"
+import (
+	"net/netip"
+
+	"github.com/sluice-gateway/sluice/shared/pdk"
+)
 
 // maxAddressLength is the length of the longest IPv6 address.
 const maxAddressLength = 39
 
-// ClientAddress returns the client's IP address, without a zone.
-func ClientAddress(x *pdk.Exchange) Plain {
-	a := x.Request.Client.Addr().Unmap().WithZone("")
+// ClientAddress returns a client's IP address, without a zone.
+func ClientAddress(x *pdk.Exchange, a netip.Addr) Plain {
+	a = a.Unmap().WithZone("")
 	if !a.IsValid() {
 		return "a Unix socket"
 	}
@@ -18,7 +22,7 @@ func ClientAddress(x *pdk.Exchange) Plain {
 func IgnoredForwarding(q *pdk.Request) Plain {
 	forwarded := q.Header.Has("X-Forwarded-For") || q.Header.Has("X-Real-IP")
 	switch {
-	case !forwarded || q.Client.Addr() != q.Peer.Addr():
+	case !forwarded, q.Client.Addr() != q.Peer.Addr(), q.IsClientDisputed(): // the host describes a dispute
 		return ""
 	case q.Trusted:
 		return "; that is the address of a trusted proxy, and the header that real_ip_header names gave no other"
