@@ -222,3 +222,31 @@ func TestReasonOfAnUpstreamErrorIsWholeAndMasked(t *testing.T) {
 	g.expectFor(g.get(path, "Apikey: wrong").Response, `403 upstream_error upstream | the upstream responded with 403 to GET "`+path+
 		`" with Host *** (from a plugin) (anonymous after jwt: `+noToken+"; key-auth: unknown API key)")
 }
+
+func TestReasonOfAResetDuringAnUpload(t *testing.T) {
+	t.Parallel()
+	g, _ := newTrustingGateway(t, "", nil)
+	g.serveWithPlugins(scriptedUpstream(t, func(c net.Conn, _ string) { _ = c.(*net.TCPConn).SetLinger(0) }))
+
+	seen := 0
+	for size, mentionsUpload := range map[int]bool{100: false, 100_000: true, 8 << 20: true} {
+		got, err := http.Post("http://"+g.address, "application/octet-stream", strings.NewReader(strings.Repeat("a", size)))
+		if err == nil { // the gateway may in turn close the connection on the upload
+			_ = got.Body.Close()
+		}
+
+		var reason string
+		testkit.WaitFor(t, "a new record", func() bool {
+			records := g.recent.Find(&requestlog.Query{Limit: 10})
+			if len(records) == seen {
+				return false
+			}
+			reason = records[0].Reason
+			return true
+		})
+		seen++
+		if strings.Contains(reason, fmt.Sprintf("during an upload of %d bytes", size)) != mentionsUpload {
+			t.Errorf("%d bytes: got the reason %q, want a mention of the upload: %t", size, reason, mentionsUpload)
+		}
+	}
+}

@@ -27,6 +27,7 @@ func (u *Call) describeLastFault(x *pdk.Exchange, fault *transport.Error) string
 	case transport.ErrConnect:
 		detail = u.describeLoopback(fault)
 	case transport.ErrTLS, transport.ErrWrite, transport.ErrRead, transport.ErrBadResponse:
+		reason = x.Text.Concat(reason, describeUpload(x, fault))
 		detail = u.describeConnection(x, fault)
 	case transport.ErrDeadline:
 		if fault.Unconnected {
@@ -38,6 +39,26 @@ func (u *Call) describeLastFault(x *pdk.Exchange, fault *transport.Error) string
 		return reason
 	}
 	return x.Text.Concat(reason, "; ", detail)
+}
+
+// smallBody is a size in bytes that servers accept by default, so that it does not explain a failure.
+const smallBody = 64 << 10
+
+// describeUpload returns a clause if the upstream broke the connection before it had read a large request body, or "".
+// Servers do that at their size limit, and the reset can overtake their 413.
+func describeUpload(x *pdk.Exchange, fault *transport.Error) string {
+	length := x.Request.ContentLength
+	isLarge := length > smallBody || (length < 0 && !x.IsGRPC())
+	leftUnread := fault.Uploading || errors.Is(fault, syscall.ECONNRESET)
+	if !isLarge || !leftUnread || !fault.Sent {
+		return ""
+	}
+
+	size := ""
+	if length > 0 {
+		size = x.Text.Concat(" of ", x.Text.Int(length), " bytes")
+	}
+	return x.Text.Concat(" during an upload", size, ": check the upstream's limit on request bodies")
 }
 
 // describeLoopback explains that a loopback target that refused the connection is the gateway's own host. It returns "" for other faults.

@@ -37,6 +37,8 @@ type Error struct {
 	Sent bool
 	// BodyConsumed is true if part of the request body was read and cannot be sent again.
 	BodyConsumed bool
+	// Uploading is true if an HTTP/1 connection broke before the whole request was written.
+	Uploading bool
 	// Unconfirmed is true if the upstream has not yet sent anything in the endpoint's protocol.
 	Unconfirmed bool
 	// Unconnected is true if the round trip got no connection.

@@ -455,7 +455,7 @@ func (t *roundTrip) readError(err error) *Error {
 	if errors.Is(err, io.EOF) {
 		err = errClosedBeforeResponse
 	}
-	return &Error{Kind: kind, Sent: t.sent, BodyConsumed: t.bodyConsumed, Err: err}
+	return &Error{Kind: kind, Sent: t.sent, BodyConsumed: t.bodyConsumed, Uploading: !t.complete, Err: err}
 }
 
 func (t *roundTrip) writeError(err error) *Error {
@@ -463,5 +463,5 @@ func (t *roundTrip) writeError(err error) *Error {
 	if isTimeout(err) {
 		kind = ErrWriteTimeout
 	}
-	return &Error{Kind: kind, Sent: t.sent, BodyConsumed: t.bodyConsumed, Err: err}
+	return &Error{Kind: kind, Sent: t.sent, BodyConsumed: t.bodyConsumed, Uploading: !t.complete, Err: err}
 }
