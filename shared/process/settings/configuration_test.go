@@ -64,6 +64,9 @@ func TestConfigurationMatchesKong(t *testing.T) {
 		for _, key := range []string{"tracing_instrumentations", "tracing_sampling_rate"} {
 			delete(root.Configuration, key) // with Kong's defaults, the opentelemetry plugin exports nothing
 		}
+		for _, key := range []string{"real_ip_header", "dns_not_found_ttl"} {
+			delete(root.Configuration, key) // unset, these follow the request and the DNS response
+		}
 
 		compared := 0
 		for key, want := range root.Configuration {

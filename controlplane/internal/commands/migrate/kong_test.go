@@ -39,6 +39,8 @@ func TestDefaultAndGeneratedSettingsAreNotReported(t *testing.T) {
 		"log_level":                "notice",
 		"allow_debug_header":       false,
 		"trusted_ips":              map[string]any{},
+		"real_ip_header":           "X-Real-IP",
+		"dns_not_found_ttl":        30.0,
 		"prefix":                   "/srv/gateway",
 		"ssl_cert":                 []any{"/srv/gateway/ssl/kong-default.crt"},
 		"ssl_cert_key":             "******",

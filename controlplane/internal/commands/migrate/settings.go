@@ -87,6 +87,10 @@ func isGeneratedSetting(name string, values map[string]string) bool {
 		return true
 	case name == "cluster_listen":
 		return values["role"] != "control_plane"
+	case name == "real_ip_header", name == "nginx_proxy_real_ip_header": // copying Kong's default would give up the safer one
+		return values[name] == "X-Real-IP"
+	case name == "dns_not_found_ttl":
+		return values[name] == "30"
 	case name == "nginx_http_lua_shared_dict":
 		return strings.HasPrefix(values[name], "prometheus_metrics ")
 	}
