@@ -100,5 +100,9 @@ func TestStartStaysInTheForeground(t *testing.T) {
 		if out := g.proc.Output(); !strings.Contains(out, "proxy listening") || strings.Contains(out, "no effect") {
 			t.Errorf("%s: want the gateway's log, and no ignored setting:\n%s", line, out)
 		}
+		isOff := strings.Contains(line, "off")
+		if out := g.proc.Output(); strings.Contains(out, "daemon is off") != isOff {
+			t.Errorf("%s: want nginx_daemon as the reason: %v, got:\n%s", line, isOff, out)
+		}
 	}
 }

@@ -442,13 +442,12 @@ func TestEmptyPrefixUsesTheDatabaseThatKongSettingsName(t *testing.T) {
 
 func TestUnusedDatabaseIsAProblem(t *testing.T) {
 	t.Parallel()
-	for variable, remedy := range map[string]string{"KONG_PG_HOST=db": "use_kong_database", "KONG_STORE_URL=postgres://db/kong": "SLUICE_STORE_URL"} {
-		g := newGateway(t).startAndWait()
-		g.stop()
-		g.env = append(g.env, variable)
-		g.expect("config db_import "+saveText(t, filepath.Join(t.TempDir(), "kong.yml"), "_format_version: '3.0'"), 0, "not in PostgreSQL", remedy)
-		g.startAndWait()
-		g.awaitOutput(remedy)
-		expectAllWords(t, string(g.admin.get("/clustering/problems").body), "store_is_local", remedy, g.prefix)
-	}
+	const remedy = "use_kong_database"
+	g := newGateway(t).startAndWait()
+	g.stop()
+	g.env = append(g.env, "KONG_PG_HOST=db")
+	g.expect("config db_import "+saveText(t, filepath.Join(t.TempDir(), "kong.yml"), "_format_version: '3.0'"), 0, "not in PostgreSQL", remedy)
+	g.startAndWait()
+	g.awaitOutput(remedy)
+	expectAllWords(t, string(g.admin.get("/clustering/problems").body), "store_is_local", remedy, g.prefix)
 }

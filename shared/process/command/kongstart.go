@@ -36,7 +36,13 @@ func (p *Program) useKongStart() {
 		}
 
 		detaches := restarts || slices.Contains(words, "start")
-		if !detaches || !planes[0].Daemon() || isMainProcess() {
+		if !detaches || isMainProcess() {
+			return serve(ctx, c)
+		}
+		if why := planes[0].WhyForeground(); why != "" {
+			if planes[0].String("log_format") != "json" { // a collector expects only JSON
+				_ = printLine(c.Stderr, c.Name+" stays in the foreground, because "+why)
+			}
 			return serve(ctx, c)
 		}
 		return c.detach(ctx, planes)

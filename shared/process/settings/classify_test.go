@@ -236,9 +236,8 @@ func TestEverySettingUnderBothPrefixes(t *testing.T) {
 			for variable, value := range map[string]string{name: k.Default, name + "_FILE": writeSettingsFile(t, k.Default)} {
 				for _, prefix := range []string{"KONG_", "SLUICE_"} {
 					s := mustLoad(t, plane, []string{prefix + variable + "=" + value})
-					want := prefix == "SLUICE_" || !k.Own
-					if got := s.Source(k.Name) == "environment "+prefix+variable; got != want {
-						t.Errorf("%s%s takes effect: %v, want %v", prefix, variable, got, want)
+					if got := s.Source(k.Name); got != "environment "+prefix+variable {
+						t.Errorf("with %s%s, the setting is from %s", prefix, variable, got)
 					}
 				}
 			}

@@ -9,7 +9,10 @@ func (l *loader) readDaemon() {
 		text := l.resolvedText(name)
 		on, err := parseBool(text)
 		if err == nil {
-			l.foreground = !on
+			l.foreground = ""
+		}
+		if err == nil && !on {
+			l.foreground = name + " is off (" + l.values[name].source + "); set it to on to return to the shell"
 		}
 		if err == nil || text == "" { // a container image can set a variable of its base image to "", but cannot unset it
 			l.named[name] = true
@@ -17,9 +20,11 @@ func (l *loader) readDaemon() {
 	}
 }
 
-// Daemon reports whether "kong start" may run the gateway in another process. It may not with
-// nginx_daemon = off, or if the settings came from a pipe, which that process would find empty.
-func (s *Settings) Daemon() bool {
-	_, piped := pipedFiles.Load(s.file)
-	return !s.foreground && !piped
+// WhyForeground returns why "kong start" may not run the gateway in another process, or "" if it may. It may not
+// with nginx_daemon = off, or if the settings came from a pipe, which that process would find empty.
+func (s *Settings) WhyForeground() string {
+	if _, piped := pipedFiles.Load(s.file); piped {
+		return "its settings come from a pipe, so nginx_daemon does not apply"
+	}
+	return s.foreground
 }

@@ -14,8 +14,8 @@ func Example(plane Plane, program string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Settings of %s, in the syntax of kong.conf.\n#\n", program)
 	b.WriteString("# Lines that start with # are comments, and the values shown are the defaults. To change a setting,\n" +
-		"# remove the # and edit the value. Environment variables (SLUICE_ plus the key in upper case, or\n" +
-		"# KONG_ for keys that Kong has) and flags (--key value) override this file.\n")
+		"# remove the # and edit the value. Environment variables (SLUICE_ or KONG_ plus the key in upper\n" +
+		"# case) and flags (--key value) override this file.\n")
 
 	listed := Keys(plane)
 	if plane == BothPlanes {

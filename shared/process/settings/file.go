@@ -2,6 +2,7 @@ package settings
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/base/bom"
@@ -18,15 +19,27 @@ func decodeText(text string) string { return lineEnds.Replace(bom.Decode(text)) 
 type fileLine struct {
 	number    int
 	key, text string
+	// touchesComment is set if a # follows the value without a space, as in "ab#cd".
+	// startsWithComment is set if a # and a word stand in place of the value, as in "#cd".
+	touchesComment, startsWithComment bool
+}
+
+// mayBeCutShort reports whether the line's comment may have been meant as a part of the value of k.
+func (l fileLine) mayBeCutShort(k *Key) bool {
+	isFreeText := slices.Contains([]Kind{String, List, Labels, URL, Path, Log, PEM, PEMs, AESKey, Directive}, k.Kind) && len(k.OneOf) == 0
+	return (isFreeText && l.touchesComment) || (k.Secret && l.startsWithComment)
 }
 
 // parseFile parses `key = value` lines. An unescaped # starts a comment. Malformed lines are returned
 // in bad, with their first word as the key.
 func parseFile(text string) (lines, bad []fileLine) {
-	for i, line := range strings.Split(decodeText(text), "\n") {
-		line = strings.TrimSpace(cutComment(line))
+	for i, whole := range strings.Split(decodeText(text), "\n") {
+		content, comment := cutComment(whole)
+		line := strings.TrimSpace(content)
+		touchesComment := comment != "" && line != "" && strings.HasSuffix(content, line)
 		if n := len(lines) - 1; n >= 0 && lines[n].continues() {
 			lines[n].text = strings.TrimSuffix(lines[n].text, `\`) + line
+			lines[n].touchesComment = touchesComment
 			continue
 		}
 		if line == "" {
@@ -42,7 +55,15 @@ func parseFile(text string) (lines, bad []fileLine) {
 			bad = append(bad, fileLine{number: i + 1, key: key})
 			continue
 		}
-		lines = append(lines, fileLine{number: i + 1, key: key, text: strings.TrimSpace(value)})
+
+		commentIsSpaced := len(comment) < 2 || comment[1] == ' ' || comment[1] == '\t'
+		lines = append(lines, fileLine{
+			number:            i + 1,
+			key:               key,
+			text:              strings.TrimSpace(value),
+			touchesComment:    touchesComment && value != "",
+			startsWithComment: value == "" && !commentIsSpaced,
+		})
 	}
 
 	return lines, bad
@@ -65,11 +86,12 @@ func (l fileLine) continues() bool {
 	return matchesAnyPattern("admin_gui_*_conf", l.key) && strings.HasSuffix(l.text, `\`)
 }
 
-func cutComment(line string) string {
+// cutComment splits a line before its first unescaped #.
+func cutComment(line string) (content, comment string) {
 	for i := range len(line) {
 		if line[i] == '#' && (i == 0 || line[i-1] != '\\') {
-			return line[:i]
+			return line[:i], line[i:]
 		}
 	}
-	return line
+	return line, ""
 }

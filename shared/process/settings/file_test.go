@@ -8,7 +8,7 @@ import (
 
 func TestFileEncodings(t *testing.T) {
 	const text = "log_level = warn\n# note\ndatabase = off\n"
-	want := []fileLine{{1, "log_level", "warn"}, {3, "database", "off"}}
+	want := []fileLine{{number: 1, key: "log_level", text: "warn"}, {number: 3, key: "database", text: "off"}}
 	for name, variant := range map[string]string{
 		"BOM":          "\ufeff" + text,
 		"concatenated": strings.Replace(text, "database", "\ufeffdatabase", 1),

@@ -99,7 +99,9 @@ func (l *loader) isInert(d *directive, text string) bool {
 		return strings.HasSuffix(text, "DEFAULT:@SECLEVEL=0")
 	case d.isSSL("verify"):
 		return (text != "off") == l.verifiesUpstreams()
-	case d.isSSL("trusted_certificate") && !strings.HasPrefix(d.Name, "lua_"):
+	case d.Name == trustedSetting:
+		return text == l.resolvedText(trustedSetting)
+	case d.isSSL("trusted_certificate"):
 		return text == l.resolvedText("nginx_proxy_proxy_ssl_trusted_certificate") || text == l.resolvedText("nginx_http_proxy_ssl_trusted_certificate")
 	}
 	return false

@@ -87,7 +87,7 @@ type Key struct {
 	Min, Max int
 	// Secret marks a setting whose value is masked wherever it is shown.
 	Secret bool
-	// Own marks a setting that Kong does not have. It is not read from KONG_ variables.
+	// Own marks a setting that Kong does not have.
 	Own bool
 	// Description is one sentence for --help.
 	Description string

@@ -159,8 +159,7 @@ func (l *loader) kongSSLMode() string {
 
 // warnOfUnusedDatabase reports the settings that were meant to move the store out of its local file.
 func (l *loader) warnOfUnusedDatabase() {
-	isURL := func(key string) bool { return key == "store_url" || key == "store_url_file" }
-	names := l.spellingsOf(func(key string) bool { return isKongDatabaseKey(key) || key == useKongDatabase || isURL(key) })
+	names := l.spellingsOf(isKongDatabaseKey)
 	if len(names) == 0 {
 		return
 	}
@@ -170,10 +169,7 @@ func (l *loader) warnOfUnusedDatabase() {
 		}
 	}
 
-	remedy := "to store it there, set use_kong_database = on (SLUICE_USE_KONG_DATABASE=on)"
-	if len(l.spellingsOf(isURL)) > 0 {
-		remedy = "to store it there, set SLUICE_STORE_URL"
-	}
+	const remedy = "to store it there, set use_kong_database = on (SLUICE_USE_KONG_DATABASE=on)"
 	l.unusedDatabase = fmt.Sprintf("ignored %s: the configuration is stored in a file in %s, not in PostgreSQL; %s",
 		strings.Join(names, ", "), l.resolvedText("prefix"), remedy)
 	l.warnings = append(l.warnings, l.unusedDatabase)

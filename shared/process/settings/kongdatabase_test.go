@@ -33,8 +33,8 @@ func TestDatabaseSelection(t *testing.T) {
 		{"KONG_PG_PASSWORD=p", "postgres://kong:p@127.0.0.1:5432/kong?connect_timeout=5&sslmode=disable", ""},
 		{stored + "KONG_PG_HOST=db", "", "ignored KONG_PG_HOST: the configuration is stored in a file"},
 		{stored + "KONG_PG_PORT=x KONG_PG_PASSWORD_FILE=/absent KONG_PG_USER={vault://aws/user}", "", "KONG_PG_PASSWORD_FILE, KONG_PG_PORT, KONG_PG_USER"},
-		{"KONG_USE_KONG_DATABASE=on", "", "SLUICE_USE_KONG_DATABASE=on"},
-		{"KONG_STORE_URL=postgres://secret", "", "set SLUICE_STORE_URL"},
+		{stored + "KONG_USE_KONG_DATABASE=on KONG_PG_HOST=db", db, ""},
+		{"KONG_STORE_URL=postgres://other", "postgres://other", ""},
 	} {
 		environ := append(strings.Fields(c.environ), "KONG_PREFIX="+empty)
 		single, _, err := settings.LoadSingle(settings.Options{Environ: environ, Files: []string{}})

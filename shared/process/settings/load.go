@@ -90,8 +90,8 @@ type Settings struct {
 	// pinned lists the settings that changed in their source, but whose old values Reread kept because
 	// they need a restart.
 	pinned []string
-	// foreground is set by nginx_daemon = off.
-	foreground bool
+	// foreground is the result of WhyForeground for nginx_daemon = off, and otherwise "".
+	foreground string
 	// includedFiles lists the files that nginx directives include.
 	includedFiles []string
 	// unusedDatabase is the result of UnusedDatabase.
@@ -270,6 +270,10 @@ func (l *loader) readText(path string, text []byte) {
 
 	for _, line := range lines {
 		source := fmt.Sprintf("%s:%d", path, line.number)
+		if k := lookupKey(l.plane, line.key); k != nil && line.mayBeCutShort(k) {
+			l.addProblem(line.key, source, `a # starts a comment: write \# if it is part of the value, or else put a space before and after it`)
+		}
+
 		switch l.ownerOf(line.key) {
 		case thisPlane, otherPlane:
 			l.setInFile(line.key, line.text, source)
@@ -341,8 +345,8 @@ const (
 	sluiceEnvPrefix = "SLUICE_"
 )
 
-// readEnviron reads the settings under both prefixes. KONG_ covers only those of Kong and tolerates unknown
-// names, because plugins and scripts have variables of their own, such as KONG_LOG_FORMAT.
+// readEnviron reads the settings under both prefixes. KONG_ tolerates unknown names, because plugins and scripts
+// have variables of their own.
 func (l *loader) readEnviron() {
 	ignored := l.addIgnoredGroup("environment variables")
 	ofOtherPlane := l.addIgnoredGroup("environment variables of the other plane")
@@ -365,7 +369,7 @@ func (l *loader) readEnviron() {
 		}
 
 		switch {
-		case !strict && (isOwn(key) || isOwn(inFile)):
+		case !strict && isNginxLogFormat(key, text):
 			ignored[key] = name
 		case owner == thisPlane || owner == otherPlane:
 			l.set(key, text, source)
@@ -393,10 +397,10 @@ func keyOfVariable(name string) (key string, ok bool) {
 	return strings.ToLower(key), ok && !isServiceLink(key) && !slices.Contains(nonSettingVariables, key)
 }
 
-// isOwn reports whether name is a setting that Kong lacks.
-func isOwn(name string) bool {
-	k := lookupKey(BothPlanes, name)
-	return k != nil && k.Own
+// isNginxLogFormat reports whether a variable holds the format of an access log, as KONG_LOG_FORMAT does for many
+// nginx templates. Sluice's log_format is another setting.
+func isNginxLogFormat(key, text string) bool {
+	return key == "log_format" && strings.Contains(text, "$")
 }
 
 // datadogHostVariable is the name, without KONG_, of a variable that the datadog plugin reads directly.

@@ -419,7 +419,7 @@ var checks = map[check]struct {
 	},
 	storeIsLocal: {
 		advice, Warning, "Store is not in PostgreSQL",
-		"The responding control plane has [`pg_*` settings](../start/kong-database.md#settings) or `KONG_STORE_URL`, but keeps its store in a file. " +
+		"The responding control plane has [`pg_*` settings](../start/kong-database.md#settings), but keeps its store in a file. " +
 			"PostgreSQL needs `store_url`.",
 		"Remove the ignored settings, or set that and move the store there with backup and restore.",
 	},
