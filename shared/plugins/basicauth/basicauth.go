@@ -79,6 +79,7 @@ var Credentials = &entity.Def{
 			schema.Tags(),
 		},
 		Rules:        []schema.Rule{schema.Matches(schema.NameUser, "username")},
+		Normalize:    markPlainPassword,
 		TransformOn:  []string{"password", "consumer"},
 		TransformFor: hashPasswordField,
 		Slow:         needsKeyDerivation,

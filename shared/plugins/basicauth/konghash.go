@@ -24,6 +24,7 @@ func WithKongHashes() *pdk.Plugin {
 		AdminNestedName: s.AdminNestedName,
 		Fields:          s.Fields,
 		Rules:           s.Rules,
+		Normalize:       s.Normalize,
 		TransformOn:     s.TransformOn,
 		TransformFor:    kongHashPasswordField,
 		Outdated:        s.Outdated, // keeps the credentials indexed, so that they are upgraded if Plugin is used again
@@ -35,6 +36,9 @@ func WithKongHashes() *pdk.Plugin {
 // kongHashPasswordField is like hashPasswordField, but always produces Kong's hash. Writing a password
 // again therefore replaces its Argon2id hash.
 func kongHashPasswordField(o schema.Object, op schema.Op, stored schema.Object) error {
+	if err := checkLookalike(o, op, stored); err != nil {
+		return err
+	}
 	if o["password"] == stored["password"] {
 		return hashPasswordField(o, op, stored)
 	}

@@ -1,6 +1,7 @@
 package basicauth_test
 
 import (
+	"maps"
 	"strings"
 	"sync"
 	"testing"
@@ -116,10 +117,33 @@ func TestKongHash(t *testing.T) {
 			t.Errorf("given to another consumer, whose password it is not: %v", moved["password"])
 		}
 	}
+}
 
-	// Outside declarative imports, a value that looks like a Kong hash is a password.
-	if o := mustProcessCredential(t, recordedKongHash, schema.Insert, nil); !basicauth.Verify(o["password"].(string), recordedKongHash, bobID) {
-		t.Errorf("a password of 40 hex digits: %v", o["password"])
+func TestSingleWriteOfKongHash(t *testing.T) {
+	for name, s := range map[string]*schema.Schema{"argon2id": basicauth.Credentials.Schema, "sha1": basicauth.WithKongHashes().Entities[0].Schema} {
+		write := func(op schema.Op, stored, extra schema.Object) (schema.Object, error) {
+			in := schema.Object{"username": "bu", "password": recordedKongHash, "consumer": schema.Object{"id": bobID}}
+			maps.Copy(in, extra)
+			return s.Process(in, op, stored)
+		}
+		other := mustProcessCredential(t, "other", schema.Declare, nil)
+		for op, stored := range map[schema.Op]schema.Object{schema.Insert: nil, schema.Upsert: other, schema.Update: other} {
+			if _, err := write(op, stored, nil); err == nil || !strings.Contains(err.Error(), "_transform: true") {
+				t.Errorf("%s, operation %d: got %v, want a refusal", name, op, err)
+			}
+		}
+
+		plain, err := write(schema.Insert, nil, schema.Object{"_transform": true})
+		if err != nil || !basicauth.Verify(schema.GetString(plain, "password"), recordedKongHash, bobID) {
+			t.Fatalf("%s, with _transform: got %v and %v, want it to be the password", name, plain, err)
+		}
+
+		imported := mustProcessCredential(t, "bp", schema.Declare, nil)
+		for _, stored := range []schema.Object{plain, imported, basicauth.Upgrade(imported)} {
+			if again, err := write(schema.Upsert, stored, nil); err != nil || again["password"] != stored["password"] {
+				t.Errorf("%s, over %v: got %v and %v, want no change", name, stored["password"], again["password"], err)
+			}
+		}
 	}
 }
 

@@ -21,6 +21,10 @@ var hashCache = sync.OnceValue(newPasswordCache)
 // declarative config get Kong's cheap SHA-1 hash first and are upgraded later, because there may be
 // thousands of them.
 func hashPasswordField(o schema.Object, op schema.Op, stored schema.Object) error {
+	if err := checkLookalike(o, op, stored); err != nil {
+		return err
+	}
+
 	password, _ := o["password"].(string)
 	consumer, _ := o["consumer"].(schema.Object)
 	consumerID, _ := consumer["id"].(string)
