@@ -2,6 +2,7 @@ package changes
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -58,9 +59,20 @@ func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {
 	if c.Confined() {
 		c.WorkspaceName = c.Caller.Grant.Attributes.Workspace // the document must not select another workspace
 	}
-	if c.Local {
-		document = declarative.Verbatim(document) // the CLI has already expanded the templates
+	if c.Local { // the CLI has already expanded the templates, and locates the errors itself
+		return a.loadDocument(c, declarative.Verbatim(document), contentType)
 	}
+
+	recorded := declarative.Record(document)
+	out, err := a.loadDocument(c, recorded, contentType)
+	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
+		return out, invalidDocumentError(invalid, recorded.Locate(invalid.Lines))
+	}
+	return out, err
+}
+
+// loadDocument loads, merges or previews the document of a request.
+func (a *API) loadDocument(c *rest.Call, document io.Reader, contentType string) (rest.Response, error) {
 	warnAboutDocument(c)
 	a.limitEntities(c)
 	c.Ctx = batch.LoadIf(c.Ctx, c.MatchRevision)

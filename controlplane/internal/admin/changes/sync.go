@@ -122,11 +122,16 @@ func syncError(c *rest.Call, err error) error {
 		return rest.ResponseError{Response: out}
 	}
 	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
-		body := invalid.Body().(schema.Object)
-		body["errors"] = invalid.Lines
-		return rest.ResponseError{Response: rest.Response{Status: http.StatusBadRequest, Body: body}}
+		return invalidDocumentError(invalid, invalid.Lines)
 	}
 	return err
+}
+
+// invalidDocumentError returns Kong's response to an invalid document, with a line for each error.
+func invalidDocumentError(invalid *declarative.Error, lines []string) error {
+	body := invalid.Body().(schema.Object)
+	body["errors"] = lines
+	return rest.ResponseError{Response: rest.Response{Status: http.StatusBadRequest, Body: body}}
 }
 
 // makeReadable adds the names of its parents to the row of each change, and removes the defaults from

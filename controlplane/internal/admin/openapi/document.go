@@ -112,6 +112,7 @@ func errorSchema() schema.Object {
 			"fields":  messages,
 			"options": messages,
 			"hints":   described(Strings, "What the request may have meant."),
+			"errors":  described(Strings, "The errors of a declarative file, each with its entity."),
 			"index":   described(Integer, "The operation of a batch that failed, from 0."),
 		},
 		"additionalProperties": true,

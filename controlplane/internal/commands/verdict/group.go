@@ -13,8 +13,9 @@ const (
 )
 
 var (
-	// entityLine splits a line into an entity of a document, such as kong.yml:7: routes[0].plugins[1] "jq", and the message.
-	entityLine = regexp.MustCompile(`^((?:.+?: )??\w+\[[\w-]+\]\S*(?: "(?:[^"\\]|\\.)*")?): (.+)$`)
+	// entityLine splits a line into an entity of a document, such as kong.yml:7: routes[0].plugins[1] "jq", the message,
+	// and the entity that it is in, such as (in route "shop").
+	entityLine = regexp.MustCompile(`^((?:.+?: )??\w+\[[\w-]+\]\S*(?: "(?:[^"\\]|\\.)*")?): (.+?)( \(in \w+ "(?:[^"\\]|\\.)*"\))?$`)
 	severity   = regexp.MustCompile(`^(?:warning|error): `)
 	// unlisted matches the suffix with which a control plane counts the similar warnings that it left out.
 	unlisted = regexp.MustCompile(` \(and \d+ more like this\)$`)
@@ -26,7 +27,7 @@ func CutEntity(line string) (entity, message string, found bool) {
 	if parts == nil {
 		return "", "", false
 	}
-	return parts[1], parts[2], true
+	return parts[1] + parts[3], parts[2], true
 }
 
 // repeatedWarning is the first line that has a message, and the subjects of the later ones.

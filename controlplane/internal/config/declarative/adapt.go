@@ -39,35 +39,37 @@ func upgradePath(path string) string {
 	})
 }
 
-// upgradeEntity converts an entity to the current format version.
-func (f *flattener) upgradeEntity(def *entity.Def, fields schema.Object, at *pathNode) {
-	switch def.Kind() {
-	case "routes":
-		paths, ok := fields["paths"].([]any)
-		if !ok || f.version == "3.0" {
-			return
-		}
-		paths = slices.Clone(paths)
-		for i, p := range paths {
-			if path, ok := p.(string); ok {
-				paths[i] = upgradePath(path)
-			}
-		}
-		fields["paths"] = paths
-	case "plugins":
-		name, ok := fields["_config"].(string)
-		if !ok {
-			return
-		}
-		delete(fields, "_config")
-		base, ok := f.configs[name].(schema.Object)
-		if !ok {
-			f.addError(append(at.path(), "_config"), "no such entry in _plugin_configs: "+name)
-			return
-		}
-		over, _ := fields["config"].(schema.Object)
-		fields["config"] = mergeObjects(base, over)
+// upgradePaths converts a route's paths to the current format version.
+func (f *flattener) upgradePaths(def *entity.Def, fields schema.Object) {
+	paths, ok := fields["paths"].([]any)
+	if !ok || def.Kind() != "routes" || f.version == "3.0" {
+		return
 	}
+
+	paths = slices.Clone(paths)
+	for i, p := range paths {
+		if path, ok := p.(string); ok {
+			paths[i] = upgradePath(path)
+		}
+	}
+	fields["paths"] = paths
+}
+
+// applyNamedConfig replaces a plugin's _config with that entry of _plugin_configs.
+func (f *flattener) applyNamedConfig(def *entity.Def, fields schema.Object, at *pathNode) {
+	name, ok := f.reader.text(fields["_config"]).(string)
+	if !ok || def.Kind() != "plugins" {
+		return
+	}
+
+	delete(fields, "_config")
+	base, ok := f.configs[name].(schema.Object)
+	if !ok {
+		f.addError(append(at.path(), "_config"), "no such entry in _plugin_configs: "+name)
+		return
+	}
+	over, _ := fields["config"].(schema.Object)
+	fields["config"] = mergeObjects(base, over)
 }
 
 // mergeObjects returns a copy of base with override merged into it recursively.

@@ -134,7 +134,7 @@ func (f *flattener) readTags(v any, at docPath) (tags []string) {
 	for i, item := range readAs[[]any](f, v, at, "an array") {
 		tag, _ := item.(string)
 		if tag == "" {
-			f.addError(append(at, i), withQuoteHint("expected a non-empty string", item))
+			f.addError(append(at, i), "expected a non-empty string")
 		} else if !seen[tag] {
 			seen[tag] = true
 			tags = append(tags, tag)

@@ -244,7 +244,7 @@ func (f *flattener) targetWorkspace(top schema.Object, requested string) string 
 	case top["_workspace"] == nil || (ok && name == ""):
 		name = requested
 	case !ok:
-		f.errs["_workspace"] = withQuoteHint("expected a string", top["_workspace"])
+		f.errs["_workspace"] = "expected a string"
 	case requested != "" && requested != name:
 		f.errs["_workspace"] = "expected " + requested + ", the requested workspace"
 	}

@@ -217,10 +217,8 @@ func errorLines(prefix string, errs any) (lines []string) {
 
 // label identifies an entity by path and name. It never shows a credential.
 func (d errorEntity) label() string {
-	for _, field := range []string{"name", "username", "target"} {
-		if name, ok := d.shown[field].(string); ok {
-			return fmt.Sprintf("%s %.100q: ", d.path, name)
-		}
+	if name := nameOf(d.shown); name != "" {
+		return fmt.Sprintf("%s %.100q: ", d.path, name)
 	}
 	return d.path.String() + ": "
 }

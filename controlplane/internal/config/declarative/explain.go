@@ -22,7 +22,7 @@ func (f *flattener) buildError(rejected *bulk.ReplaceError, flatten bool) error 
 	e := newError(f.errs)
 	for i, line := range e.Lines {
 		if name, ok := strings.CutSuffix(line, unknownFieldSuffix); ok {
-			e.Lines[i] += suggestName(name, append(slices.Sorted(maps.Keys(f.s.names)), "_format_version", "_workspace", "_transform", "_info"))
+			e.Lines[i] += f.suggestTopLevel(name)
 		}
 	}
 
@@ -78,6 +78,7 @@ func (f *flattener) buildError(rejected *bulk.ReplaceError, flatten bool) error 
 		}
 	}
 
+	f.nameOwners(e.Lines)
 	if f.errorCount > schema.MaxErrors || (rejected != nil && rejected.Truncated) {
 		putErrorAt(e.Fields, docPath{"@entity"}, []any{schema.MsgMoreErrors})
 		e.Lines = append(e.Lines, schema.MsgMoreErrors)

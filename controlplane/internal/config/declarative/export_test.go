@@ -29,3 +29,6 @@ func WriteYAML(o schema.Object) (string, error) {
 	err := w.writeMapping(o, 0)
 	return string(w.b), err
 }
+
+// FindLines finds the lines of messages in a large text.
+var FindLines = findLines

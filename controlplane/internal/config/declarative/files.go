@@ -84,9 +84,16 @@ func listEntry(folder string, entry fs.DirEntry) ([]string, error) {
 	return names, err
 }
 
-// ReadFile reads a YAML or JSON object from one file; "-" is standard input.
+// ReadFile reads a YAML or JSON object that is not a declarative document, but may have one under "config". The
+// path "-" is standard input.
 func ReadFile(ctx context.Context, path string) (*Files, error) {
-	return mergeFiles(ctx, []string{path}, mergeSources)
+	return mergeFiles(ctx, []string{path}, func(sources []*sourceFile) (*Files, error) {
+		files := &Files{sources: sources, merged: maps.Clone(sources[0].top)}
+		if config, ok := files.merged["config"].(schema.Object); ok && files.hasYAML() {
+			files.merged["config"] = sendSpellings(config)
+		}
+		return files, files.encodeAs(withoutSpellings(files.merged))
+	})
 }
 
 // ReadFiles merges files and folders, without the files in except. Lists are concatenated, and other
@@ -147,6 +154,9 @@ func mergeSources(sources []*sourceFile) (*Files, error) {
 		}
 	}
 	files.forceWrittenIDs()
+	if slices.ContainsFunc(sources, func(s *sourceFile) bool { return s.top["_transform"] == nil }) {
+		delete(files.merged, "_transform") // one file cannot state that another's passwords are plain
+	}
 	files.Workspace = schema.GetString(files.merged, "_workspace")
 	return files, files.encode()
 }
@@ -191,9 +201,20 @@ func appendIDs(ids []any, v any, inList bool) []any {
 }
 
 func (f *Files) encode() error {
-	text, err := schema.EncodeJSON(f.merged)
+	if f.hasYAML() {
+		return f.encodeAs(sendSpellings(f.merged))
+	}
+	return f.encodeAs(f.merged)
+}
+
+func (f *Files) encodeAs(v any) error {
+	text, err := schema.EncodeJSON(v)
 	f.JSON = EscapeTemplates(text)
 	return err
+}
+
+func (f *Files) hasYAML() bool {
+	return slices.ContainsFunc(f.sources, func(s *sourceFile) bool { return s.isYAML })
 }
 
 // SelectTags sets _info.select_tags, unless the files have other ones.
@@ -274,7 +295,7 @@ func agree(path string, a, b any) bool {
 	earlier, wasObject := a.(schema.Object)
 	later, isObject := b.(schema.Object)
 	if !wasObject || !isObject || path != "_info.default_lookup_tags" {
-		return reflect.DeepEqual(a, b)
+		return reflect.DeepEqual(withoutSpellings(a), withoutSpellings(b))
 	}
 	for kind, tags := range later {
 		if earlier[kind] != nil && !reflect.DeepEqual(earlier[kind], tags) {
@@ -344,10 +365,13 @@ func (s *sourceFile) parse(ctx context.Context, codec *spool.Codec) (err error) 
 		return err
 	}
 	s.repeated = sp.source.repeated
-	if version, unquoted := s.top["_format_version"].(float64); unquoted {
+	s.isYAML = sp.source.isYAML
+
+	liftDumpMark(s.top)
+	fieldReader{isYAML: s.isYAML}.readMeta(s.top)
+	if version, unquoted := schema.Float(s.top["_format_version"]); unquoted {
 		s.top["_format_version"] = fmt.Sprintf("%.1f", version)
 	}
-	liftDumpMark(s.top)
 	return decodeLists(s.top)
 }
 

@@ -23,6 +23,7 @@ type flattener struct {
 	s           *Service
 	source      *documentSource
 	version     string
+	reader      fieldReader
 	configs     schema.Object // _plugin_configs
 	transform   any           // _transform, or nil
 	reported    []string      // the password problems so far
@@ -42,6 +43,8 @@ type flattener struct {
 	errorCount  int                     // calls of addError
 	expanded    int                     // total bytes of the entities so far, with aliases expanded
 	sampler     *sampler                // nil for a small document and in a migration
+	// unknownMappings are the unknown top-level keys whose value is a mapping.
+	unknownMappings []string
 	// parents is bulk.Declaration.Parents.
 	parents map[review.Origin]bulk.Parent
 	// contradictions is bulk.Declaration.Contradictions.
@@ -65,6 +68,11 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	f.inventedIDs = map[string]bool{}
 	f.skipped = map[string]int{}
 
+	from.receiveSpellings(top)
+	liftDumpMark(top)
+	f.reader.isYAML = from.isYAML
+	f.reader.readMeta(top)
+
 	switch version := top["_format_version"].(type) {
 	case nil:
 		f.errs["_format_version"] = "required field missing"
@@ -84,7 +92,6 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	f.refuseRepeated()
 	f.configs, _ = top["_plugin_configs"].(schema.Object)
 	f.transform = top["_transform"]
-	liftDumpMark(top)
 	f.readDeckInfo(top["_info"])
 	f.readTeams()
 	f.readPartialLinks(top[keyPartialLinks])
@@ -106,6 +113,9 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 			}
 		case s.names[name] == nil && name != keyCustomEntities:
 			f.addError(docPath{schema.Shorten(name)}, "unknown field")
+			if isObject {
+				f.unknownMappings = append(f.unknownMappings, name)
+			}
 		case v == nil, isList(v), isObject && len(empty) == 0:
 			// The value is valid: null and {} count as empty lists.
 		default:
@@ -169,7 +179,7 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 	f.useInfoOfTeam(at)
 	given, ok := v.(schema.Object)
 	if !ok {
-		if text, isText := v.(string); isText && outer != nil && def.Schema.EndpointKey != "" {
+		if text, isText := f.reader.text(v).(string); isText && outer != nil && def.Schema.EndpointKey != "" {
 			given = schema.Object{def.Schema.EndpointKey: text}
 		} else {
 			f.addError(at.path(), "expected a record")
@@ -226,8 +236,11 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 	}
 
 	f.info.applyTagsAndDefaults(def, fields)
+	f.applyNamedConfig(def, fields, at)
+	f.reader.keepsNulls = f.transform == false || f.copiesGateway()
+	f.reader.readEntity(def.Schema, fields)
 	f.warnOfDeprecated(def, fields, at)
-	f.upgradeEntity(def, fields, at)
+	f.upgradePaths(def, fields)
 	f.markPasswordHash(def, fields, at, outer == nil || outer.known)
 	f.adaptEnterprise(def.Kind(), fields, at)
 	if err := f.checkLimits(fields, at); err != nil {
@@ -263,10 +276,13 @@ func (f *flattener) addEntity(def *entity.Def, v any, at *pathNode, outer *paren
 		f.noteContradiction(def, contradiction)
 	}
 	if outer != nil && f.order > before {
-		f.noteParent(def, given, outer)
+		f.noteParent(def, given, fields, outer)
 	}
 	return nil
 }
+
+// copiesGateway reports whether the entities come from a migration or a dump.
+func (f *flattener) copiesGateway() bool { return f.s.keep != nil || f.info.keepExistingIDs }
 
 // checkLimits adds an entity to the document's totals and returns an error if a limit is exceeded.
 func (f *flattener) checkLimits(fields schema.Object, at *pathNode) error {

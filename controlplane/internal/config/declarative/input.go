@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -11,7 +12,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 )
 
-// maxLocatedBytes bounds an Input whose entities get line numbers, which takes a syntax tree of the whole file.
+// maxLocatedBytes bounds a text that is held in memory to find the lines of its entities.
 const maxLocatedBytes = 4 << 20
 
 // syntaxErrorLine starts the line of an Error for a document that cannot be parsed.
@@ -112,14 +113,22 @@ func (in *Input) Unexpanded() ([]byte, error) {
 
 // Locate is Files.Locate for the warnings or the Error.Lines of the document.
 func (in *Input) Locate(ctx context.Context, messages ...string) []string {
+	lines := make([]int, len(messages))
+	if in.large != nil {
+		lines = findLines(io.NewSectionReader(in.large.Outer()), messages)
+	} else if in.IsLarge() {
+		lines = findLines(bytes.NewReader(in.single.unexpanded), messages)
+	}
+
 	located := make([]string, len(messages))
 	for i, message := range messages {
-		located[i] = in.locate(ctx, message)
+		located[i] = in.locate(ctx, message, lines[i])
 	}
 	return located
 }
 
-func (in *Input) locate(ctx context.Context, message string) string {
+// locate takes the message's line in a large document, or 0.
+func (in *Input) locate(ctx context.Context, message string, line int) string {
 	cause, isSyntax := strings.CutPrefix(message, syntaxErrorLine)
 	switch {
 	case in.single == nil:
@@ -130,6 +139,8 @@ func (in *Input) locate(ctx context.Context, message string) string {
 		return in.single.locateSyntaxError(errors.New(cause)).Error()
 	case !messagePath.MatchString(message):
 		return message
+	case line > 0:
+		return fmt.Sprintf("%s:%d: %s", in.single.name, line, message)
 	case in.IsLarge():
 		return in.single.name + ": " + message
 	case in.files == nil:

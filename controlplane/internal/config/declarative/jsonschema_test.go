@@ -125,7 +125,7 @@ func TestJSONSchemaAgreesWithLoaderOnForms(t *testing.T) {
 		"upstreams: [{name: u, targets: ['h:80', {target: 'h:81'}]}]":                                  true,
 
 		service + "routes: [{paths: [/a], service: s}, {paths: [/b], service: {name: s, host: ignored}}]": true,
-		service + "routes: [{paths: [/a], service: 5}]":                                                   false,
+		service + "routes: [{paths: [/a], service: [s]}]":                                                 false,
 
 		"consumer_groups: [{name: a}, {name: b, consumers: [u]}]\nconsumers: [{username: u, groups: [{name: a}], consumer_groups: [b]}]": true,
 		"consumers: [{username: u, username_lower: u, type: 0, keyauth_credentials: [k, {key: l, ttl: 60}]}]":                            true,

@@ -81,7 +81,7 @@ func typeSchema(f schema.Field) schema.Object {
 
 	switch f.Type {
 	case schema.String:
-		return schema.Object{"type": []any{"string"}}
+		return schema.Object{"type": []any{"string", "number"}} // a boolean is text too, but editors would suggest it everywhere
 	case schema.Boolean:
 		return typed("boolean", "a boolean", booleanPattern)
 	case schema.Integer:
@@ -95,7 +95,7 @@ func typeSchema(f schema.Field) schema.Object {
 	case schema.Record:
 		return recordSchema(f)
 	case schema.Foreign:
-		return schema.Object{"type": []any{"string", "object"}}
+		return schema.Object{"type": []any{"string", "number", "object"}}
 	}
 	return schema.Object{}
 }

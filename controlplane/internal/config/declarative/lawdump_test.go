@@ -81,6 +81,22 @@ func TestLawDumpRestoresTheSameGateway(t *testing.T) {
 	})
 }
 
+func TestDumpRestoresWhatOtherFilesReadDifferently(t *testing.T) {
+	for _, document := range []string{
+		formatLine + "_transform: false\nservices: [{name: s, host: h, retries: null}]",
+		formatLine + "consumers: [{username: c, basicauth_credentials: [{username: u, password: p}]}]",
+	} {
+		g := newGateway(t, nil)
+		g.apply(document)
+		dump := g.dump(configtest.Options{})
+		g.wantChanges(dump)
+
+		restored := newGateway(t, nil)
+		restored.apply(dump)
+		restored.wantChanges(document)
+	}
+}
+
 func TestDumpCanBeCopiedToAnotherWorkspace(t *testing.T) {
 	g := newGateway(t, nil)
 	o := configtest.Options{Workspace: "team", IDs: true, Filters: true}

@@ -74,6 +74,8 @@ type documentSource struct {
 	bytes int
 	// large is set once the document is too large to parse at once.
 	large bool
+	// isYAML is set if the document was written in YAML, and not in JSON.
+	isYAML bool
 	// repeated is the path of the first key that a JSON object has with two values, or nil.
 	repeated docPath
 }

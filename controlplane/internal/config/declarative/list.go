@@ -3,6 +3,7 @@ package declarative
 import (
 	"errors"
 	"maps"
+	"strconv"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -14,6 +15,8 @@ type spooledList struct {
 	texts *spool.Spool
 	// nested holds the long lists below an entity, by the entity's index and then by key.
 	nested map[int]schema.Object
+	// spellings are those that joinSpellings has left for the entities, by index.
+	spellings schema.Object
 }
 
 func (sp *splitter) newList() *spooledList { return &spooledList{texts: sp.codec.New()} }
@@ -75,6 +78,9 @@ func eachItem(items any, fn func(i int, v any) error) error {
 		}
 		if o, ok := v.(schema.Object); ok {
 			maps.Copy(o, l.nested[i])
+		}
+		if l.spellings != nil {
+			v = joinSpellings(v, l.spellings[strconv.Itoa(i)])
 		}
 		return fn(i, v)
 	})

@@ -22,8 +22,9 @@ type sourceFile struct {
 	name       string
 	unexpanded []byte
 	top        schema.Object
-	// repeated is documentSource.repeated.
+	// repeated and isYAML are those of documentSource.
 	repeated docPath
+	isYAML   bool
 	// root is the path of top in the file.
 	root []string
 	// tree has the line numbers. It is slow to build, so it is nil until a message needs it.
@@ -95,14 +96,13 @@ func (f *Files) Invalid(lines []string) error {
 // Locate adds "file:line: " to a message that starts with a path in the document, such as
 // `services[2] "orders": port: `, and makes the index count from the start of that file.
 func (f *Files) Locate(message string) string {
-	m := messagePath.FindStringSubmatch(message)
-	if m == nil {
+	entry, below, ok := pathOfMessage(message)
+	if !ok {
 		return message
 	}
 
-	key := m[1]
-	index, _ := strconv.Atoi(m[2]) // 0 if there is none
-	below := strings.FieldsFunc(m[3]+"."+m[4]+m[5], func(r rune) bool { return strings.ContainsRune(".[]", r) })
+	key := entry.key
+	index := entry.index
 	for _, s := range f.sources {
 		v, present := s.top[key]
 		if !present {
@@ -114,7 +114,7 @@ func (f *Files) Locate(message string) string {
 			return s.position(append([]string{key}, below...)) + ": " + message
 		case index <= len(list):
 			own := strconv.Itoa(index)
-			return s.position(append([]string{key, own}, below...)) + ": " + key + strings.Replace(message[len(key):], m[2], own, 1)
+			return s.position(append([]string{key, own}, below...)) + ": " + key + strings.Replace(message[len(key):], strconv.Itoa(entry.index), own, 1)
 		default:
 			index -= len(list)
 		}
@@ -124,6 +124,17 @@ func (f *Files) Locate(message string) string {
 		return f.sources[0].name + ":1: " + message
 	}
 	return message
+}
+
+// pathOfMessage returns the path that starts one of Error.Lines, with the field that follows it.
+func pathOfMessage(message string) (entry topEntry, below []string, ok bool) {
+	m := messagePath.FindStringSubmatch(message)
+	if m == nil {
+		return entry, nil, false
+	}
+	index, _ := strconv.Atoi(m[2]) // 0 if there is none
+	below = strings.FieldsFunc(m[3]+"."+m[4]+m[5], func(r rune) bool { return strings.ContainsRune(".[]", r) })
+	return topEntry{m[1], index}, below, true
 }
 
 // Position returns "file:line" for a path in the first file. Indexes count from 1.
@@ -149,16 +160,20 @@ func PositionIn(name string, text []byte, path []string) string {
 
 // position returns "file:line" for as much of a path as the file has. Indexes count from 1.
 func (s *sourceFile) position(path []string) string {
-	if s.tree == nil {
-		s.tree = &yaml.Node{}
-		_ = yaml.Unmarshal([]byte(forLineNumbers.Replace(string(s.text))), s.tree) // what is not YAML gets no line
-	}
-
-	if len(s.tree.Content) == 0 {
+	line := s.line(path)
+	if line == 0 {
 		return s.name
 	}
+	return fmt.Sprintf("%s:%d", s.name, line)
+}
 
-	node := s.tree.Content[0]
+// line is position without the name. It returns 0 for a text that is not YAML.
+func (s *sourceFile) line(path []string) int {
+	node := s.topNode()
+	if node == nil {
+		return 0
+	}
+
 	line := node.Line
 	for _, step := range slices.Concat(s.root, path) {
 		start, child := childNode(node, step)
@@ -168,7 +183,29 @@ func (s *sourceFile) position(path []string) string {
 		line = start.Line
 		node = child
 	}
-	return fmt.Sprintf("%s:%d", s.name, s.sourceLine(line))
+	return s.sourceLine(line)
+}
+
+// has reports whether the text has a top-level key.
+func (s *sourceFile) has(key string) bool {
+	top := s.topNode()
+	if top == nil {
+		return false
+	}
+	_, child := childNode(top, key)
+	return child != nil
+}
+
+// topNode returns nil for a text that is not YAML.
+func (s *sourceFile) topNode() *yaml.Node {
+	if s.tree == nil {
+		s.tree = &yaml.Node{}
+		_ = yaml.Unmarshal([]byte(forLineNumbers.Replace(string(s.text))), s.tree) // what is not YAML gets no line
+	}
+	if len(s.tree.Content) == 0 {
+		return nil
+	}
+	return s.tree.Content[0]
 }
 
 // childNode returns a mapping's key and value, or a sequence's element as both, or nils.

@@ -45,6 +45,10 @@ func (f *flattener) addMembers(n nestedMembers, v any, parentRef schema.Object, 
 
 	return eachItem(v, func(i int, e any) error {
 		at := &pathNode{at.parent, at.key, i}
+		if reference, changed := f.reader.read(&referenceField, e); changed {
+			e = reference
+		}
+
 		child := schema.Object{}
 		switch e := e.(type) {
 		case string:

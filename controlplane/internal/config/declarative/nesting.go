@@ -23,9 +23,9 @@ func (p *parent) isNamedBy(reference any) bool {
 }
 
 // noteParent keeps the parent of the entity that was added last, if that has a reference of its own.
-func (f *flattener) noteParent(def *entity.Def, given schema.Object, outer *parent) {
+func (f *flattener) noteParent(def *entity.Def, given, fields schema.Object, outer *parent) {
 	field := foreignField(def, outer.def)
-	if given[field] == nil || outer.isNamedBy(given[field]) {
+	if given[field] == nil || outer.isNamedBy(fields[field]) {
 		return
 	}
 	if f.parents == nil {

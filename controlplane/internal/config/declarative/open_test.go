@@ -35,8 +35,8 @@ func TestOpenStreamsLargeFile(t *testing.T) {
 	}
 
 	const message = "services[2]: port: wrong"
-	if got := in.Locate(t.Context(), message)[0]; got != path+": "+message {
-		t.Errorf("Locate() = %q, want the file without a line", got)
+	if got := in.Locate(t.Context(), message)[0]; got != path+":3: "+message {
+		t.Errorf("Locate() = %q, want the file and line 3", got)
 	}
 
 	runtime.ReadMemStats(&after)

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"regexp"
-	"strconv"
-	"strings"
 
 	"go.yaml.in/yaml/v4"
 
@@ -38,6 +35,7 @@ type anchor struct {
 }
 
 func newYAMLParser(s *documentSource) *yamlParser {
+	s.isYAML = true
 	return &yamlParser{source: s, names: anchorNames{}, anchors: map[*yaml.Node]anchor{}}
 }
 
@@ -121,6 +119,8 @@ func (p *yamlParser) convertValue(n *yaml.Node, depth int) (any, error) {
 		return nil, atLine(line, errExpansion)
 	case p.anchoredValues > maxPieceValues:
 		return nil, atLine(line, limitErrorf("too many values below anchors: the limit is %d", maxPieceValues))
+	case hasUnknownTag(n):
+		return nil, p.errorAtNode(n, msgUnknownTag)
 	case n.Anchor == "":
 		return p.convert(n, depth)
 	}
@@ -162,7 +162,7 @@ func (p *yamlParser) convert(n *yaml.Node, depth int) (_ any, err error) {
 
 func (p *yamlParser) convertMapping(n *yaml.Node, depth int) (any, error) {
 	out := make(schema.Object, len(n.Content)/2)
-	var bases []any
+	var bases []schema.Object
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key := n.Content[i]
 		if key.Kind != yaml.ScalarNode {
@@ -170,7 +170,7 @@ func (p *yamlParser) convertMapping(n *yaml.Node, depth int) (any, error) {
 		}
 
 		p.expanded += len(key.Value)
-		if key.Anchor != "" {
+		if key.Anchor != "" || hasUnknownTag(key) {
 			if _, err := p.convertValue(key, depth); err != nil {
 				return nil, err
 			}
@@ -180,12 +180,13 @@ func (p *yamlParser) convertMapping(n *yaml.Node, depth int) (any, error) {
 			return nil, err
 		}
 
-		items, isList := v.([]any)
 		switch _, repeated := out[key.Value]; {
-		case key.Tag == "!!merge" && isList:
-			bases = append(bases, items...)
 		case key.Tag == "!!merge":
-			bases = append(bases, v)
+			mappings, ok := asMappings(v)
+			if !ok {
+				return nil, p.errorAtNode(key, "<< merges only mappings: write <<: *NAME for the anchor &NAME of a mapping")
+			}
+			bases = append(bases, mappings...)
 		case repeated:
 			first := 0
 			for n.Content[first].Value != key.Value {
@@ -201,10 +202,25 @@ func (p *yamlParser) convertMapping(n *yaml.Node, depth int) (any, error) {
 	return out, atLine(p.offset+n.Line, err)
 }
 
+// asMappings returns the value of a merge key, which must be a mapping or a list of them.
+func asMappings(v any) (mappings []schema.Object, ok bool) {
+	items, isList := v.([]any)
+	if !isList {
+		items = []any{v}
+	}
+	for _, item := range items {
+		mapping, isMapping := item.(schema.Object)
+		if !isMapping {
+			return nil, false
+		}
+		mappings = append(mappings, mapping)
+	}
+	return mappings, true
+}
+
 // merge applies merge keys: it adds the members of bases that out lacks.
-func (p *yamlParser) merge(out schema.Object, bases []any) error {
-	for _, base := range bases {
-		members, _ := base.(schema.Object)
+func (p *yamlParser) merge(out schema.Object, bases []schema.Object) error {
+	for _, members := range bases {
 		p.merged += len(members)
 		if p.merged > maxMerged {
 			return limitErrorf("merge keys copy too many values: the limit is %d", maxMerged)
@@ -219,42 +235,4 @@ func (p *yamlParser) merge(out schema.Object, bases []any) error {
 		}
 	}
 	return nil
-}
-
-func convertScalar(n *yaml.Node) (any, error) {
-	if n.Style == 0 {
-		switch n.Value { // as in YAML 1.1, which Kong reads
-		case "yes", "Yes", "YES", "on", "On", "ON":
-			return true, nil
-		case "no", "No", "NO", "off", "Off", "OFF":
-			return false, nil
-		}
-	}
-
-	switch n.ShortTag() {
-	case "!!null":
-		return nil, nil
-	case "!!bool":
-		var b bool
-		if err := n.Decode(&b); err != nil {
-			return nil, errors.New("expected a boolean after the tag !!bool")
-		}
-		return b, nil
-	case "!!int":
-		if i, err := strconv.ParseInt(strings.ReplaceAll(n.Value, "_", ""), 0, 64); err == nil {
-			return i, nil
-		}
-		fallthrough
-	case "!!float":
-		var f float64
-		if err := n.Decode(&f); err != nil {
-			return nil, fmt.Errorf("expected a number after the tag %s", n.ShortTag())
-		}
-		if math.IsInf(f, 0) || math.IsNaN(f) {
-			return nil, errors.New("number is not finite")
-		}
-		return f, nil
-	default:
-		return n.Value, nil
-	}
 }

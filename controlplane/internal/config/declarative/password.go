@@ -19,6 +19,8 @@ var (
 const (
 	msgHashNeedsID = "a password hash from Kong works only with its consumer's id, which is missing; " +
 		"dump with --with-id, or set _transform: true if the file has plain passwords"
+	msgHashOrPassword = "40 hex digits may be a password or Kong's hash of one; " +
+		"add _transform: true to the file (and to the others, if there are several) if it has plain passwords, or _transform: false if it has hashes"
 	msgTakenAsPassword = "the password looks like a hash from Kong, but is taken as the password itself; to import hashes, use sluice migrate"
 	msgTakenAsHash     = "passwords of 64 hex digits are taken as Kong's hashes; set _transform: true if the file has plain passwords"
 )
@@ -35,10 +37,10 @@ func passwordOf(def *entity.Def, fields schema.Object) (password string, ok bool
 	return schema.GetString(fields, "password"), true
 }
 
-// PasswordWarning returns a warning if a write hashed a password that looks like one of Kong's hashes, or "".
+// PasswordWarning returns a warning if a write hashed a password that looks like Kong's SHA-256 hash, or "".
 func PasswordWarning(def *entity.Def, sent, written schema.Object) string {
 	password, _ := passwordOf(def, sent)
-	if looksHashed(password) && written["password"] != password {
+	if sha256Hash.MatchString(password) && written["password"] != password && sent["_transform"] == nil {
 		return msgTakenAsPassword
 	}
 	return ""
@@ -48,8 +50,8 @@ func looksHashed(password string) bool {
 	return sha1Hash.MatchString(password) || sha256Hash.MatchString(password)
 }
 
-// markPasswordHash marks a password that is a hash from Kong. Without _transform, only its format says so.
-// Generated passwords often have 64 hex digits too, so those count as hashes only in a migration.
+// markPasswordHash marks a password that is a hash from Kong. Without _transform, 40 hex digits are one in a dump or
+// a migration, and are refused elsewhere. Generated passwords often have 64, so those are hashes only in a migration.
 func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *pathNode, consumerHasID bool) {
 	password, ok := passwordOf(def, fields)
 	if !ok {
@@ -58,6 +60,7 @@ func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *
 
 	migrating := f.s.keep != nil
 	saysHashed := f.info.hashedPasswords || f.transform == false
+	isSHA1 := sha1Hash.MatchString(password)
 	switch {
 	case upgradedHash.MatchString(password):
 		// An upgraded hash needs no mark, but still needs its consumer's ID.
@@ -68,8 +71,11 @@ func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *
 		return
 	case !saysHashed && f.transform != nil:
 		return
-	case saysHashed, sha1Hash.MatchString(password):
+	case saysHashed, isSHA1 && migrating, isSHA1 && f.info.keepExistingIDs && consumerHasID:
 		fields["password"] = basicauth.KongMark + password
+	case isSHA1:
+		f.reportOnce(f.addError, at, msgHashOrPassword)
+		return
 	case migrating:
 		fields["password"] = basicauth.KongMark + password
 		f.reportOnce(f.warn, at, msgTakenAsHash)

@@ -35,10 +35,10 @@ func (w *fixture) password() string {
 // document then changes nothing.
 func TestPasswordsInDocuments(t *testing.T) {
 	for name, document := range map[string]string{
-		"in clear":                        documentWithPassword("", "bp"),
-		"in clear, and said so":           documentWithPassword("_transform: true\n", "bp"),
-		"hashed by Kong":                  documentWithPassword("_transform: false\n", kongHashOfBob),
-		"a dump that does not say either": documentWithPassword("", kongHashOfBob),
+		"in clear":              documentWithPassword("", "bp"),
+		"in clear, and said so": documentWithPassword("_transform: true\n", "bp"),
+		"hashed by Kong":        documentWithPassword("_transform: false\n", kongHashOfBob),
+		"a dump of Sluice":      documentWithPassword("_plugin_configs: {_sluice: {keep_existing_ids: true}}\n", kongHashOfBob),
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newFixture(t)
@@ -129,7 +129,10 @@ func TestAmbiguousPasswordsAreReported(t *testing.T) {
 		"a generated password":    {document: documentWithPassword("", long), warning: "taken as the password"},
 		"a declared password":     {document: withoutID(documentWithPassword("_transform: true\n", long)), migrate: true},
 		"a migration without IDs": {document: withoutID(documentWithPassword("", kongHashOfBob)), migrate: true, err: "--with-id"},
-		"a load without IDs":      {document: withoutID(documentWithPassword("", kongHashOfBob)), isHash: true, warning: "--with-id"},
+		"a load without IDs":      {document: withoutID(documentWithPassword("_transform: false\n", kongHashOfBob)), isHash: true, warning: "--with-id"},
+		"40 digits without an ID": {document: withoutID(documentWithPassword("", kongHashOfBob)), err: "add _transform: true"},
+		"40 digits with an ID":    {document: documentWithPassword("", kongHashOfBob), err: "add _transform: true"},
+		"a migration of decK's":   {document: documentWithPassword("", kongHashOfBob), migrate: true, isHash: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newFixture(t)

@@ -95,7 +95,7 @@ func TestSelectTags(t *testing.T) {
 		{name: "another workspace", document: teamB + "_workspace: other", want: "services.name: a b both none"},
 		{name: "misspelled", document: "_info: {select_tag: [b]}", err: `select_tag="unknown field"`},
 		{name: "not a list", document: "_info: {select_tags: b}", err: `select_tags="expected an array"`},
-		{name: "not a tag", document: "_info: {select_tags: [1]}", err: "expected a non-empty string"},
+		{name: "not a tag", document: "_info: {select_tags: [[a]]}", err: "expected a non-empty string"},
 		{name: "not a record", document: "_info: [select_tags]", err: `_info="expected a record"`},
 		{name: "only lookup", document: "_info: {default_lookup_tags: {services: [a]}}", want: "services.name: a"},
 		{

@@ -71,6 +71,7 @@ func (sp *splitter) read() (schema.Object, error) {
 		}
 		sp.source.r = strings.NewReader(text)
 		sp.source.bytes = 0
+		sp.source.isYAML = false
 		templates = templateFinder{}
 		top, err = sp.readText(io.TeeReader(bom.NewReader(sp.source), &templates))
 	}

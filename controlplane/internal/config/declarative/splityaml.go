@@ -171,6 +171,9 @@ func (m *yamlMapping) endPieceIfComplete(text []byte, indent, number int) (err e
 			}
 		}
 	case indent < m.indent, m.list != nil && isOutsideItems:
+		if isIndentedWithTab(text) {
+			return syntaxError(number, indent+1, msgTab)
+		}
 		return syntaxError(number, indent+1, "unexpected indentation")
 	case m.list != nil && indent == m.dashColumn:
 		err = m.endEntity()

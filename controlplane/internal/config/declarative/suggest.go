@@ -1,6 +1,7 @@
 package declarative
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 const (
 	unknownFieldSuffix = ": unknown field"
 	notEnabledText     = "not enabled; add it to the 'plugins' configuration property"
+	adviceForAnchors   = "; if it holds YAML anchors, move it under the key _ignore"
 )
 
 // suggestInEntity adds the likely mistake to one of Error.Lines. Error.Fields keeps Kong's texts.
@@ -26,6 +28,9 @@ func (f *flattener) suggestInEntity(line string, def *entity.Def, d errorEntity)
 	path, isUnknown := strings.CutSuffix(message, unknownFieldSuffix)
 	if !isUnknown || def == nil {
 		return line
+	}
+	if isExtension(path) {
+		return line + adviceForAnchors
 	}
 	if def.Kind() == "routes" && path == "expression" {
 		return line + "; it requires router_flavor = expressions"
@@ -65,12 +70,21 @@ func (e *Error) addHints(def *entity.Def, d errorEntity) {
 	}
 }
 
-// withQuoteHint completes the message about a value outside the entities that is not a string.
-func withQuoteHint(message string, value any) string {
-	if _, isBoolean := value.(bool); isBoolean {
-		return message + "; " + hint.QuoteBoolean
+// suggestTopLevel returns the advice for an unknown top-level key, or "".
+func (f *flattener) suggestTopLevel(name string) string {
+	if isExtension(name) {
+		return adviceForAnchors
 	}
-	return message
+	near := suggestName(name, append(slices.Sorted(maps.Keys(f.s.names)), "_format_version", "_workspace", "_transform", "_info"))
+	if near == "" && slices.Contains(f.unknownMappings, name) {
+		return adviceForAnchors
+	}
+	return near
+}
+
+// isExtension reports whether a key is named like those under which Compose and GitLab take anchors.
+func isExtension(name string) bool {
+	return strings.HasPrefix(name, "x-") || strings.HasPrefix(name, ".")
 }
 
 // fieldsAt returns the members of the record at a path of field names and list indexes, or nil.

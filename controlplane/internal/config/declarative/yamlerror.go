@@ -53,6 +53,8 @@ func libraryError(err error, text []byte, offset int) error {
 		before := text[:min(at.Index, len(text))]
 		at.Line = 1 + bytes.Count(before, []byte("\n"))
 		at.Column = len(before) - bytes.LastIndexByte(before, '\n')
+	case isIndentedWithTab(lineOf(text, at.Line)):
+		message = msgTab
 	case strings.Contains(e.ContextMsg, "simple key"): // a missing colon is noticed a line later
 		at = e.ContextMark
 	case e.ContextMark.Line != at.Line && (strings.Contains(e.ContextMsg, "flow") || strings.Contains(e.ContextMsg, "quoted")):
@@ -60,4 +62,22 @@ func libraryError(err error, text []byte, offset int) error {
 	}
 
 	return syntaxError(offset+at.Line, at.Column, message)
+}
+
+const msgTab = "found a tab: YAML is indented with spaces, so replace each tab at the start of a line"
+
+// isIndentedWithTab reports whether a line has a tab before its content, or after the dash of a list item.
+func isIndentedWithTab(line []byte) bool {
+	return bytes.HasPrefix(bytes.TrimLeft(line, " -"), []byte("\t"))
+}
+
+// lineOf returns a line of a text, counted from 1, or nil.
+func lineOf(text []byte, number int) []byte {
+	for line := range bytes.Lines(text) {
+		number--
+		if number == 0 {
+			return line
+		}
+	}
+	return nil
 }

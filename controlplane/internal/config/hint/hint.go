@@ -155,5 +155,30 @@ func forString(f *schema.Field, description, value string) string {
 		return pemdata.ErrEncrypted.Error()
 	}
 
+	return forWrongCase(f, value)
+}
+
+// httpMethods are the standard methods. A hint names no others, because it quotes no input.
+var httpMethods = []any{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "CONNECT", "QUERY"}
+
+// forWrongCase returns the hint for a method or another choice that is valid in another case.
+func forWrongCase(f *schema.Field, value string) string {
+	choices := slices.Concat(f.OneOf, f.OneOfExtra)
+	isMethod := f.Match == schema.HTTPMethod().Match
+	if isMethod {
+		choices = httpMethods
+	}
+	if slices.Contains(choices, any(value)) {
+		return ""
+	}
+
+	for _, choice := range choices {
+		if text, _ := choice.(string); strings.EqualFold(text, value) {
+			return "write " + text
+		}
+	}
+	if isMethod && value != strings.ToUpper(value) {
+		return "write the method in upper case, such as GET"
+	}
 	return ""
 }

@@ -15,6 +15,8 @@ var (
 	// "10 seconds" do not count.
 	unitWord = regexp.MustCompile(`(?:^|[^x\d] )(milliseconds|seconds|minutes|days|bytes)\b`)
 	quantity = regexp.MustCompile(`^(-?\d+(?:\.\d+)?) ?([a-z]*)$`)
+
+	leadingZero = regexp.MustCompile(`^[-+]?0[\d_]+$`)
 )
 
 // The units of time in milliseconds, and of size in bytes. As in nginx, sizes are powers of 1024.
@@ -33,6 +35,9 @@ var (
 func forNumber(t schema.Type, description, value string) string {
 	if !strings.ContainsAny(value, "0123456789") {
 		return "" // the error says it all
+	}
+	if leadingZero.MatchString(value) {
+		return "write the number without quotes or a leading zero, which can mean octal"
 	}
 	if m := quantity.FindStringSubmatch(value); m != nil && m[2] == "" {
 		return "write the number without quotes"
