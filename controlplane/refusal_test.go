@@ -41,6 +41,9 @@ func TestRefusalsSayWhatToWrite(t *testing.T) {
 		{"consumers", `"username":"a","tags":["b",true]`, "put it in quotes"},
 		{"plugins", `"name":"geo-restriction","config":{"allow":[false,"SE"]}`, "put it in quotes"},
 		{"plugins", `"name":"http-log","config":{"http_endpoint":"http://h","headers":{"a":true}}`, "put it in quotes"},
+		{"routes", `"methods":["get"]`, "write GET"},
+		{"routes", `"methods":["s3cr3t"]`, "in upper case"},
+		{"plugins", `"name":"cors","config":{"methods":["Post"]}`, "write POST"},
 		{"routes", `"headers":[{"a":"s3cr3t"}]`, "write a map"},
 		{"upstreams", `"name":"u","healthchecks":{"active":{"timeout":"500ms"}}`, "write 0.5, in seconds"},
 		{"plugins", `"name":"rate-limiting-advanced","config":{"limit":[1],"window_size":["1d"]}`, "write 86400, in seconds"},
@@ -121,14 +124,62 @@ func TestEveryDurationAndURLHasAHint(t *testing.T) {
 	}
 }
 
-func TestBareBooleansOutsideEntitiesSayToQuote(t *testing.T) {
+func TestBarePlusInAForm(t *testing.T) {
+	t.Parallel()
+	b := openTestPlane(t, t.TempDir()).browser()
+	b.send(200, `PUT /consumers/u {}`)
+	b.send(200, `PUT /routes/r {"paths":["/"]}`)
+
+	for request, status := range map[string]int{
+		`POST /consumers/u/key-auth key=q1+Zr/8xT0c=`:                       400,
+		`PUT /consumers/u/key-auth/k key=a+b`:                               400,
+		`POST /consumers/u/jwt secret=a+b`:                                  400,
+		`POST /consumers/u/hmac-auth username=a&secret=a+b`:                 400,
+		`POST /routes paths[]=/a&paths[]=~/users/\d+/orders`:                400,
+		`POST /routes paths%5B1%5D=~/a+`:                                    400,
+		`PATCH /routes/r paths=~/a+`:                                        400,
+		`POST /consumers/u/key-auth key=q1%2BZr/8xT0c=&tags[]=a+b`:          201,
+		`POST /consumers/u/jwt key=An+Issuer&secret=a%20b`:                  201,
+		`POST /consumers/u/jwt secret=-----BEGIN+PRIVATE+KEY-----`:          201,
+		`POST /consumers/u/basic-auth username=a+b&password=correct+horse`:  201,
+		`POST /plugins name=request-termination&config.message=back+at+ten`: 201,
+	} {
+		body := b.send(status, request, "Content-Type", "application/x-www-form-urlencoded").Body.String()
+		if status == 400 && !strings.Contains(body, "write %2B") {
+			t.Errorf("%s: got %s, want the advice to write %%2B", request, body)
+		}
+	}
+}
+
+func TestPasswordLikeKongsHashMustBeStated(t *testing.T) {
+	t.Parallel()
+	b := openTestPlane(t, t.TempDir()).browser()
+	b.send(200, `PUT /consumers/u {}`)
+
+	password := strings.Repeat("0a", 20)
+	b.send(400, `POST /consumers/u/basic-auth {"username":"a","password":"`+password+`"}`)
+	b.send(201, `POST /consumers/u/basic-auth {"username":"a","password":"`+password+`","_transform":true}`)
+	b.send(200, `PUT /consumers/u/basic-auth/a {"password":"`+password+`"}`)
+	b.send(201, `POST /consumers/u/basic-auth username=b&_transform=true&password=`+password, "Content-Type", "application/x-www-form-urlencoded")
+}
+
+func TestPostedFileGetsLinesAndEntities(t *testing.T) {
 	t.Parallel()
 	b := openTestPlane(t, t.TempDir()).browser()
 
-	for _, text := range []string{"_workspace: no", "_info: {select_tags: [on]}", "_info: {default_lookup_tags: {routes: [Off]}}"} {
-		body := b.send(400, "POST /config/sync _format_version: '3.0'\n"+text, "Content-Type", "application/yaml").Body.String()
-		if !strings.Contains(body, "put it in quotes") {
-			t.Errorf("%s: got %s, want the advice to quote", text, body)
+	const document = "_format_version: '3.0'\nconsumers:\n- username: a\n- username: b\n  acls:\n  - {}\n"
+	const want = `[line 6: consumers[2].acls[1]: group: required field missing (in consumer "b")]`
+	for _, query := range []string{"", "?dry_run=1", "?merge=1"} {
+		body := b.send(400, "POST /config"+query+" "+document, "Content-Type", "application/yaml").Body.String()
+		if got := fmt.Sprint(mustObject(t, body)["errors"]); got != want {
+			t.Errorf("POST /config%s: got the errors %s, want %s", query, got, want)
 		}
 	}
+}
+
+func TestKeyAuthNeedsAPlaceForTheKey(t *testing.T) {
+	t.Parallel()
+	b := openTestPlane(t, t.TempDir()).browser()
+	b.send(400, `POST /plugins {"name":"key-auth","config":{"key_names":[]}}`)
+	b.send(201, `POST /plugins {"name":"key-auth","config":{"key_names":[],"key_in_bearer":true}}`)
 }

@@ -14,5 +14,6 @@ var Hints = schema.Hints{
 	Rules: []schema.Rule{
 		layout.Consumer("anonymous"),
 		schema.Risk("No request can present a key.").Unless("key_in_header key_in_query key_in_body key_in_bearer"),
+		schema.Risk("Every key is refused.").Unless("key_names key_in_bearer").Guarding(),
 	},
 }

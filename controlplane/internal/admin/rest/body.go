@@ -153,7 +153,11 @@ func (c *Call) decodeByMediaType(s *schema.Schema, stored schema.Object) (schema
 		if HasTooManyArguments(string(body)) {
 			return nil, NewError(http.StatusBadRequest, MsgTooManyArguments)
 		}
-		return decodeForm(s, schema.ParseForm(string(body)), stored)
+		pairs := schema.ParseForm(string(body))
+		if err := refuseBarePlus(s, string(body), pairs); err != nil {
+			return nil, err
+		}
+		return decodeForm(s, pairs, stored)
 	case MediaMultipart:
 		pairs, err := multipartPairs(string(body), params["boundary"])
 		if err != nil {
