@@ -42,7 +42,7 @@ func TestRefusalsSayWhatToWrite(t *testing.T) {
 		{"plugins", `"name":"geo-restriction","config":{"allow":[false,"SE"]}`, "put it in quotes"},
 		{"plugins", `"name":"http-log","config":{"http_endpoint":"http://h","headers":{"a":true}}`, "put it in quotes"},
 		{"routes", `"methods":["get"]`, "write GET"},
-		{"routes", `"methods":["s3cr3t"]`, "in upper case"},
+		{"routes", `"methods":["purge"]`, "in upper case"},
 		{"plugins", `"name":"cors","config":{"methods":["Post"]}`, "write POST"},
 		{"routes", `"headers":[{"a":"s3cr3t"}]`, "write a map"},
 		{"upstreams", `"name":"u","healthchecks":{"active":{"timeout":"500ms"}}`, "write 0.5, in seconds"},

@@ -7,14 +7,21 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// decK sends Kong's hash of a password as if it were the password. This file refuses that in a single write. A document
-// says for itself what its passwords are.
+// decK sends Kong's hash of a password as if it were the password. This file refuses a new password of that form,
+// unless the write says which of the two it is.
+
+// UnstatedMark is the prefix of such a password in a declarative config that does not say so.
+const UnstatedMark = "$unstated$"
 
 // plainMark carries a write's "_transform: true" from markPlainPassword to checkLookalike.
 const plainMark = "$plain$"
 
-const msgLookalike = "has 40 hex digits like Kong's hash of a password, and would become the password: " +
-	"import hashes with sluice migrate, or send _transform: true if it is the password itself"
+const (
+	msgLookalike = "has 40 hex digits like Kong's hash of a password, and would become the password: " +
+		"import hashes with sluice migrate, or send _transform: true if it is the password itself"
+	msgUnstated = "has 40 hex digits, so it may be a password or Kong's hash of one: " +
+		"add _transform: true to each file if they have plain passwords, or _transform: false if they have hashes"
+)
 
 func isSHA1Hash(text string) bool { return len(text) == 2*sha1.Size && isKongHash(text) }
 
@@ -35,26 +42,34 @@ func markPlainPassword(in schema.Object) error {
 // its hash, is replaced with the stored value.
 func checkLookalike(o schema.Object, op schema.Op, stored schema.Object) error {
 	password, isPlain := strings.CutPrefix(schema.GetString(o, "password"), plainMark)
+	password, isUnstated := strings.CutPrefix(password, UnstatedMark)
 	if !isSHA1Hash(password) {
 		return nil
 	}
 
-	storedHash := schema.GetString(stored, "password")
 	isInDocument := op == schema.Declare || op == schema.DeclareStored
-	if isPlain || isInDocument || password == storedHash {
+	isStated := isPlain || (isInDocument && !isUnstated)
+	switch {
+	case isStated, !isUnstated && password == stored["password"]:
 		o["password"] = password
-		return nil
+	case isKnownTo(stored, password, schema.GetString(o, "consumer.id")):
+		o["password"] = stored["password"]
+	case isUnstated:
+		return schema.Violate("password", msgUnstated)
+	default:
+		return schema.Violate("password", msgLookalike)
+	}
+	return nil
+}
+
+// isKnownTo reports whether a text is the password or Kong's hash of a consumer's stored credential, which may be nil.
+func isKnownTo(stored schema.Object, text, consumerID string) bool {
+	storedHash := schema.GetString(stored, "password")
+	if storedHash == "" || consumerID != schema.GetString(stored, "consumer.id") {
+		return false
 	}
 
-	consumerID := schema.GetString(o, "consumer.id")
-	if storedHash == "" || consumerID != schema.GetString(stored, "consumer.id") {
-		return schema.Violate("password", msgLookalike)
-	}
 	rest, isUpgraded := cutWrapped(storedHash)
-	isStoredHash := isUpgraded && isUpgradeOf(storedHash, rest, password)
-	if !isStoredHash && !matchesPassword(storedHash, password, consumerID) {
-		return schema.Violate("password", msgLookalike)
-	}
-	o["password"] = storedHash
-	return nil
+	isStoredHash := text == storedHash || (isUpgraded && isUpgradeOf(storedHash, rest, text))
+	return isStoredHash || matchesPassword(storedHash, text, consumerID)
 }

@@ -41,13 +41,28 @@ type Declarative interface {
 const msgNoDeclarative = "this endpoint is only available when Kong is configured to not use a database"
 
 func (a *API) addConfigRoutes() {
-	a.router.Add("/config", map[string]rest.Handler{http.MethodGet: a.exportConfig, http.MethodPost: a.loads.cancelOnStop(a.loadConfig)})
+	a.router.Add("/config", map[string]rest.Handler{http.MethodGet: a.exportConfig, http.MethodPost: a.loads.cancelOnStop(a.postConfig)})
 	if a.o.Declarative != nil && a.o.Batches != nil {
 		a.router.Add(rest.PathSync, map[string]rest.Handler{http.MethodGet: a.dumpConfig, http.MethodPost: a.loads.cancelOnStop(a.syncConfig)})
 	}
 }
 
-func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {
+// postConfig adds lines to the errors in the document, unless it is from a command, which knows the files.
+func (a *API) postConfig(c *rest.Call) (rest.Response, error) {
+	if c.Local {
+		return a.loadConfig(c, nil)
+	}
+
+	var text declarative.Recorder
+	out, err := a.loadConfig(c, &text)
+	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
+		return out, invalidDocumentError(invalid, text.Locate(invalid.Lines))
+	}
+	return out, err
+}
+
+// loadConfig loads, merges or previews the document of a request. It copies the document to text, unless that is nil.
+func (a *API) loadConfig(c *rest.Call, text *declarative.Recorder) (rest.Response, error) {
 	if a.o.Declarative == nil {
 		return rest.Response{}, rest.NewError(http.StatusBadRequest, msgNoDeclarative)
 	}
@@ -59,20 +74,12 @@ func (a *API) loadConfig(c *rest.Call) (rest.Response, error) {
 	if c.Confined() {
 		c.WorkspaceName = c.Caller.Grant.Attributes.Workspace // the document must not select another workspace
 	}
-	if c.Local { // the CLI has already expanded the templates, and locates the errors itself
-		return a.loadDocument(c, declarative.Verbatim(document), contentType)
+	if text != nil {
+		document = io.TeeReader(document, text)
 	}
-
-	recorded := declarative.Record(document)
-	out, err := a.loadDocument(c, recorded, contentType)
-	if invalid, ok := errors.AsType[*declarative.Error](err); ok {
-		return out, invalidDocumentError(invalid, recorded.Locate(invalid.Lines))
+	if c.Local {
+		document = declarative.Verbatim(document) // the CLI has already expanded the templates
 	}
-	return out, err
-}
-
-// loadDocument loads, merges or previews the document of a request.
-func (a *API) loadDocument(c *rest.Call, document io.Reader, contentType string) (rest.Response, error) {
 	warnAboutDocument(c)
 	a.limitEntities(c)
 	c.Ctx = batch.LoadIf(c.Ctx, c.MatchRevision)

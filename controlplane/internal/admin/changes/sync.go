@@ -60,7 +60,7 @@ func (a *API) syncConfig(c *rest.Call) (rest.Response, error) {
 	}
 
 	c.SetWaitScope(s)
-	out, err := a.loadConfig(c)
+	out, err := a.loadConfig(c, nil)
 	if err != nil {
 		return out, cmp.Or(misplacedDryRun(err), syncError(c, err))
 	}

@@ -63,7 +63,7 @@ func TestWatchContinuesAfterAnError(t *testing.T) {
 			cancel()
 		}
 	})
-	if len(written) != 1 || <-written != `{"routes":[]}` {
+	if len(written) != 1 || <-written != `{"_plugin_configs":{"_sluice":{"spellings":{}}},"routes":[]}` {
 		t.Error("the new file was not applied once")
 	}
 }

@@ -224,7 +224,7 @@ func TestErrorNamesLineAndEntity(t *testing.T) {
 		"  groups: [nobody]",
 		"  acls:\n  - {}",
 		"  plugins:\n  - name: rate-limiting\n    config:\n      minute: many",
-		"  basicauth_credentials:\n  - password: " + kongHashOfBob,
+		"  _comment: a\n  username: [a]",
 	} {
 		for _, padding := range []string{"", strings.Repeat("x", 20<<10)} { // the second makes a file that is streamed
 			text, line := consumersWith(mistake, padding)
@@ -235,8 +235,8 @@ func TestErrorNamesLineAndEntity(t *testing.T) {
 			}
 			defer in.Close()
 
-			recorded := declarative.Record(strings.NewReader(text))
-			_, _, err = newFixture(t).Load(t.Context(), "", recorded, "", false)
+			var recorded declarative.Recorder
+			_, _, err = newFixture(t).Load(t.Context(), "", io.TeeReader(strings.NewReader(text), &recorded), "", false)
 			lines := declarative.LinesOf(err)
 			for start, located := range map[string][]string{path + ":": in.Locate(t.Context(), lines...), "line ": recorded.Locate(lines)} {
 				isComplete := func(got string) bool {

@@ -19,8 +19,6 @@ var (
 const (
 	msgHashNeedsID = "a password hash from Kong works only with its consumer's id, which is missing; " +
 		"dump with --with-id, or set _transform: true if the file has plain passwords"
-	msgHashOrPassword = "40 hex digits may be a password or Kong's hash of one; " +
-		"add _transform: true to the file (and to the others, if there are several) if it has plain passwords, or _transform: false if it has hashes"
 	msgTakenAsPassword = "the password looks like a hash from Kong, but is taken as the password itself; to import hashes, use sluice migrate"
 	msgTakenAsHash     = "passwords of 64 hex digits are taken as Kong's hashes; set _transform: true if the file has plain passwords"
 )
@@ -51,7 +49,8 @@ func looksHashed(password string) bool {
 }
 
 // markPasswordHash marks a password that is a hash from Kong. Without _transform, 40 hex digits are one in a dump or
-// a migration, and are refused elsewhere. Generated passwords often have 64, so those are hashes only in a migration.
+// a migration, and elsewhere must match the stored credential. Generated passwords often have 64, so those are hashes
+// only in a migration.
 func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *pathNode, consumerHasID bool) {
 	password, ok := passwordOf(def, fields)
 	if !ok {
@@ -74,7 +73,7 @@ func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *
 	case saysHashed, isSHA1 && migrating, isSHA1 && f.info.keepExistingIDs && consumerHasID:
 		fields["password"] = basicauth.KongMark + password
 	case isSHA1:
-		f.reportOnce(f.addError, at, msgHashOrPassword)
+		fields["password"] = basicauth.UnstatedMark + password
 		return
 	case migrating:
 		fields["password"] = basicauth.KongMark + password

@@ -61,8 +61,10 @@ func TestPasswordsInDocuments(t *testing.T) {
 			}
 
 			before, _ := w.store.Position()
-			if _, err := w.load(document); err != nil {
-				t.Fatal(err)
+			for _, again := range []string{document, documentWithPassword("", kongHashOfBob)} { // a stored hash needs no statement
+				if _, err := w.load(again); err != nil {
+					t.Fatal(err)
+				}
 			}
 			exported, err := w.Export(t.Context(), "")
 			if err != nil || !strings.Contains(exported, upgraded) {

@@ -3,27 +3,19 @@ package declarative
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// Recorder keeps the start of a document that arrives as a stream, to find the lines of its errors.
-type Recorder struct {
-	document io.Reader
-	text     []byte
-}
+// Recorder keeps the start of a document that is written to it, to find the lines of its errors.
+type Recorder struct{ text []byte }
 
-// Record returns a Recorder, which is to be read in place of the document.
-func Record(document io.Reader) *Recorder { return &Recorder{document: document} }
-
-func (r *Recorder) Read(p []byte) (int, error) {
-	n, err := r.document.Read(p)
+func (r *Recorder) Write(p []byte) (int, error) {
 	if len(r.text) < maxLocatedBytes {
-		r.text = append(r.text, p[:n]...)
+		r.text = append(r.text, p...)
 	}
-	return n, err
+	return len(p), nil
 }
 
 // Locate returns Error.Lines with "line N: " before those about the document's first 4 MiB.
