@@ -122,9 +122,11 @@ func TestNumberInJSONIsNoText(t *testing.T) {
 }
 
 func TestAliasMayBeTextAndNumber(t *testing.T) {
+	const document = header + "services:\n- {host: a, tags: &list [0x1F4]}\n" +
+		"upstreams:\n- {name: u, healthchecks: {passive: {healthy: {http_statuses: *list}}}}\n"
 	runEachReading(t, func(t *testing.T, load func(*fixture, string) error) {
 		w := newFixture(t)
-		if err := load(w, header+"services:\n- {host: a, tags: &list [0x1F4]}\nupstreams:\n- {name: u, healthchecks: {passive: {healthy: {http_statuses: *list}}}}\n"); err != nil {
+		if err := load(w, document); err != nil {
 			t.Fatal(err)
 		}
 		w.wantValues(map[string]string{"services.tags": `["0x1F4"]`, "upstreams.healthchecks.passive.healthy.http_statuses": "[500]"})
@@ -198,6 +200,17 @@ func TestMisreadYAMLIsRefused(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestFileDoesNotInheritTransform(t *testing.T) {
+	paths := []string{saveDocument(t, header+"_transform: true\n"), saveDocument(t, documentWithPassword("", kongHashOfBob))}
+	files, err := declarative.ReadFiles(t.Context(), paths)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := newFixture(t).load(string(files.JSON)); !strings.Contains(refusalOf(err), "to each file") {
+		t.Errorf("got %s, want the password to be refused", refusalOf(err))
+	}
 }
 
 // consumersWith returns a document in which the consumer 137 has a mistake, and the number of the mistake's last line.
