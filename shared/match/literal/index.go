@@ -113,10 +113,15 @@ func (x Index[V]) AppendFound(list []V, subject string) []V {
 		list = root.appendPrefixes(list, "")
 	}
 
-	if strings.Contains(subject, string(longS)) || strings.Contains(subject, string(kelvinSign)) {
+	if contains(subject, string(longS)) || contains(subject, string(kelvinSign)) {
 		return x.AppendFound(list, foldToASCII.Replace(subject))
 	}
 	return list
+}
+
+// contains is strings.Contains for a text whose first byte is rare. It is several times as fast on a short subject.
+func contains(subject, text string) bool {
+	return strings.IndexByte(subject, text[0]) >= 0 && strings.Contains(subject, text)
 }
 
 // startFilter rules out the places at which no key starts, by two bytes in either case. The keys are in groups, each with

@@ -31,13 +31,24 @@ func (s *Search) isUnclaimed(x *pdk.Exchange, route *plan.Route) bool {
 	if !s.others.Have(plan.AsForwarded) {
 		return true
 	}
-	return isPlain(s.forwarded) && !s.others.MayTake(plan.AsForwarded, s.forwarded) && !s.others.MayTake(plan.AsForwarded, rest)
+	if s.others.MayTake(plan.AsForwarded, rest) {
+		return false
+	}
+	return s.forwarded == rest || (isPlain(s.forwarded) && !s.others.MayTake(plan.AsForwarded, s.forwarded))
 }
+
+// hasOtherSpelling marks the bytes that a backend may read in another way.
+var hasOtherSpelling = func() (marks [256]bool) {
+	for _, c := range []byte(`;%\ABCDEFGHIJKLMNOPQRSTUVWXYZ`) {
+		marks[c] = true
+	}
+	return marks
+}()
 
 // isPlain reports whether a normalized path has no other reading, no capital and no final slash.
 func isPlain(path string) bool {
 	for _, c := range []byte(path) {
-		if c == ';' || c == '%' || c == '\\' || ('A' <= c && c <= 'Z') {
+		if hasOtherSpelling[c] {
 			return false
 		}
 	}
