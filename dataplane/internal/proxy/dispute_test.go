@@ -159,6 +159,26 @@ func TestDisputedClientGainsNothing(t *testing.T) {
 	}
 }
 
+func TestDisputedClientMeetsTheGuardsOfBothAddresses(t *testing.T) {
+	t.Parallel()
+	g, backend := newTrustingGateway(t, "127.0.0.1/32", nil)
+	const route = `"strip_path":false,"service":1,"tie_break":"a","priority":%d,"expression":%q`
+	g.serve(
+		g.put("services", 1, `"url":%q`, backend),
+		g.put("routes", 1, route, 1, `http.path ^= "/"`),
+		g.put("routes", 2, route, 2, `http.path ^= "/admin" && net.src.ip == `+frenchClient),
+		g.put("plugins", 1, `"name":"key-auth","route":2`),
+	)
+	for _, pair := range [][2]string{{frenchClient, germanClient}, {germanClient, frenchClient}} {
+		if r := g.get("/Admin", "X-Real-IP: "+pair[0], "X-Forwarded-For: "+pair[1]); r.StatusCode != http.StatusUnauthorized {
+			t.Errorf("%v: got %d for another spelling, want 401", pair, r.StatusCode)
+		}
+	}
+	if r := g.get("/Admin", "X-Real-IP: "+germanClient, "X-Forwarded-For: 10.0.0.1"); r.StatusCode != http.StatusOK {
+		t.Errorf("got %d for two addresses without a guard, want 200", r.StatusCode)
+	}
+}
+
 // The header of an ingress_nginx filter is spelled out, so it settles what the node would guess.
 func TestFilterOverridesGuessedClient(t *testing.T) {
 	t.Parallel()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/explain"
 )
 
@@ -197,6 +198,49 @@ func TestTheLongestPathDecides(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// A plugin that may change the path keeps a route from being apart, so its requests look for other routes' guards.
+func TestARouteThatIsApartSkipsNoGuard(t *testing.T) {
+	t.Parallel()
+	url := testServer(t, func(http.ResponseWriter, *http.Request) {})
+	quick := newGateway(t, nil)
+	thorough := newGateway(t, nil)
+	quick.serve()
+	thorough.serve(thorough.put("plugins", 9, `"name":"request-transformer"`))
+
+	random := rand.New(rand.NewPCG(1, 2))
+	oneOf := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	apart := 0
+	for range 200 {
+		n := 1 + random.IntN(4)
+		route := fmt.Sprintf(`"paths":[%q],"strip_path":%s,"service":%s`,
+			oneOf("/", "/a", "/a/b", "/ab", "/A", "/b", "/b/", "/c", "~/a/[bc]", "~/.*/b$", "~/(a|c)/b"), oneOf("true", "false", "false"), oneOf("1", "1", "2"))
+		route += oneOf("", "", `,"methods":["GET"]`, `,"methods":["PUT"]`) + oneOf("", "", `,"hosts":["example.com"]`, `,"hosts":["*.com"]`, `,"hosts":["other.test"]`)
+		enabled := oneOf("true", "false")
+		for _, g := range []*gateway{quick, thorough} {
+			g.apply(
+				g.put("services", 1, `"url":%q`, url), g.put("services", 2, `"url":%q`, url+"/b"),
+				g.put("routes", n, "%s", route), g.put("plugins", n, `%s,"route":%d,"enabled":%s`, keyAuth, n, enabled),
+			)
+		}
+
+		for _, path := range []string{"/a", "/a/b", "/ab", "/a/b/a", "/b", "/b/a/b", "/c/b", "/c/a", "/c/a/b?_method=PUT", "/b/b?_method=PUT"} {
+			if got, want := quick.sendLine(path).StatusCode, thorough.sendLine(path).StatusCode; got != want {
+				t.Fatalf("%s after the route {%s}: got %d, want %d", path, route, got, want)
+			}
+
+			var m router.Match
+			current := quick.plans.Current()
+			r, found := current.Match(nil, &router.Request{Method: "GET", Host: "example.com", Path: path}, &m)
+			if found && current.IsApart(nil, r, &m) {
+				apart++
+			}
+		}
+	}
+	if apart < 200 {
+		t.Errorf("%d of 2000 requests had a route that is apart, want at least 200", apart)
 	}
 }
 

@@ -120,6 +120,35 @@ func TestFilterOffersFewPatterns(t *testing.T) {
 	}
 }
 
+func TestOverlapMissesNoSharedSubject(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	draw := func() literal.Literal {
+		return literal.Literal{Text: join(r, 4, "a", "b", "A"), AtStart: r.IntN(4) > 0, AtEnd: r.IntN(3) == 0}
+	}
+	isWanted := func(v int) bool { return v == 1 }
+
+	apart := 0
+	for range 500 {
+		own := draw()
+		mine := literal.Index[int]{}.With(own, 1)
+		x := literal.Index[int]{}.With(draw(), 2).With(draw(), 2).With(draw(), 1)
+		if x.MayOverlap(own, isWanted) {
+			continue
+		}
+
+		apart++
+		for range 100 {
+			subject := join(r, 6, "a", "b")
+			if mine.AppendFound(nil, subject) != nil && slices.Contains(x.AppendFound(nil, subject), 1) {
+				t.Fatalf("MayOverlap(%+v) = false, but %q has both literals", own, subject)
+			}
+		}
+	}
+	if apart < 50 {
+		t.Errorf("MayOverlap was false %d times of 500, want at least 50", apart)
+	}
+}
+
 func TestIndexAgreesWithMap(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var x literal.Index[int]

@@ -18,6 +18,7 @@ type guardIndex struct {
 	blocking literal.Index[*guardedHost]
 	// mixedCase holds those with capitals in their paths, under their paths in lower case.
 	mixedCase routing
+	apart     apartRoutes
 }
 
 // HasMixedCaseGuards reports whether MatchMixedCase can find a route.
@@ -105,6 +106,7 @@ func (n *buildState) indexGuards(p *Plan, affected []change) {
 	edit.compile() // each route compiles
 	index.mixedCase = edit.apply(requests, built)
 	index.paths = paths.Done()
+	index.apart = newApartRoutes(&p.routing[requests].routes)
 	p.guards = index
 }
 

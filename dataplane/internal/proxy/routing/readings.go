@@ -2,6 +2,7 @@ package routing
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -71,6 +72,11 @@ func (s *Search) FindReadings(current *plan.Plan, x *pdk.Exchange, route *plan.R
 	s.forwarded = x.Upstream.Path
 
 	mayClimb := strings.Contains(s.forwarded, "..")
+	keepsPath := !byPlugin && !route.Chain.MayChangePath()
+	if keepsPath && !mayClimb && current.IsApart(s.Listener, route, &s.Match) && isPlain(x.Request.Path) {
+		return
+	}
+
 	s.others.Find(current, route, s.Query.Host)
 	mayBeClaimed := s.others.Have(plan.AnyReading) && (byPlugin || !s.isUnclaimed(x, route))
 	if (mayClimb || mayBeClaimed) && strings.HasPrefix(x.Request.Path, "/") {
@@ -141,17 +147,13 @@ func (r *reader) routeReadings() {
 	paths, r.hasRoutedWhole = r.appendPaths(make([]string, 0, 2), r.hasRoutedWhole)
 	forwarded := r.appendForwarded(make([]string, 0, 2), paths)
 
-	for _, m := range methods {
-		for _, p := range paths {
-			from := otherReading
-			if sent == (Form{m, p}) {
-				from = asSent
-			}
-			r.eachMatch(m, p, from, r.add)
+	if q := &r.x.Request; q.IsClientDisputed() { // an expression may guard the path for only one of the addresses
+		for _, address := range q.Disputed {
+			r.Query.Source = netip.AddrPortFrom(address, 0)
+			r.routeForms(sent, methods, paths, forwarded)
 		}
-		for _, rest := range forwarded {
-			r.tryForwarded(m, rest)
-		}
+	} else {
+		r.routeForms(sent, methods, paths, forwarded)
 	}
 
 	r.Query.IsReading = false
@@ -164,6 +166,22 @@ func (r *reader) routeReadings() {
 
 	rank := func(reading Reading) chain.Kept { return min(reading.kept, chain.KeepsAll) }
 	slices.SortStableFunc(r.Readings[r.Decided:], func(a, b Reading) int { return cmp.Compare(rank(b), rank(a)) }) // see FollowsLogins
+}
+
+// routeForms routes each of the methods with each of the paths, and with each that the route forwards.
+func (r *reader) routeForms(sent Form, methods, paths, forwarded []string) {
+	for _, m := range methods {
+		for _, p := range paths {
+			from := otherReading
+			if sent == (Form{m, p}) {
+				from = asSent
+			}
+			r.eachMatch(m, p, from, r.add)
+		}
+		for _, rest := range forwarded {
+			r.tryForwarded(m, rest)
+		}
+	}
 }
 
 // appendPaths appends the request's path, and the others that the backend could read. If hasWhole is set, it leaves out the
