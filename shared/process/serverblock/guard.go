@@ -1,12 +1,14 @@
 package serverblock
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -124,12 +126,7 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 			peer, _ = netip.ParseAddrPort(r.RemoteAddr)  // always valid, because net/http formatted it
 		}
 
-		client := peer
-		trusted := func(a netip.Addr) bool { return Contains(p.RealIP.From, a) }
-		if !p.usesProxyProtocol() && trusted(peer.Addr()) {
-			client = RealIP(peer, r.Header.Values(p.RealIP.Header), p.RealIP.Recursive, trusted)
-		}
-
+		client, isAllowed := p.identify(peer, r.Header)
 		if len(p.Headers) > 0 {
 			hw := &headerWriter{ResponseWriter: w, headers: p.Headers, x: accesslog.ExchangeOf(r)}
 			hw.x.ID = rand.Text()
@@ -144,7 +141,7 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 			r = r.WithContext(r.Context()) // a copy, because a handler must not change its request
 			r.RemoteAddr = client.String()
 		}
-		if p.Access.Allows(client.Addr()) {
+		if isAllowed {
 			next.ServeHTTP(w, withVerifiedLeaf(r, p.ClientAuth))
 			return
 		}
@@ -155,6 +152,28 @@ func (g *Guard) Handler(next http.Handler) http.Handler {
 		w.WriteHeader(http.StatusForbidden)
 		_, _ = w.Write(page.Response.Buffered) // the client may have disconnected
 	})
+}
+
+// identify returns a request's client, and whether the access rules admit it. A disputed client has its proxy's address.
+func (p *Policy) identify(peer netip.AddrPort, h http.Header) (client netip.AddrPort, isAllowed bool) {
+	trusted := func(a netip.Addr) bool { return Contains(p.RealIP.From, a) }
+	switch {
+	case p.usesProxyProtocol(), !trusted(peer.Addr()):
+		return peer, p.Access.Allows(peer.Addr())
+	case p.RealIP.Header != "":
+		client = RealIP(peer, h.Values(p.RealIP.Header), p.RealIP.Recursive, trusted)
+		return client, p.Access.Allows(client.Addr())
+	}
+
+	isListed := func(a netip.Addr) bool {
+		return slices.ContainsFunc(p.RealIP.From, func(n settings.Network) bool { return n.Prefix.Bits() > 0 && n.Contains(a) })
+	}
+	client, disputed := GuessClient(h.Values("X-Real-IP"), h.Values("X-Forwarded-For"), isListed)
+	if disputed[0].IsValid() {
+		return peer, p.Access.Allows(disputed[0]) && p.Access.Allows(disputed[1])
+	}
+	client = cmp.Or(client, peer)
+	return client, p.Access.Allows(client.Addr())
 }
 
 // withVerifiedLeaf returns r with the client's certificate in TLS.VerifiedChains, if auth trusts it. The

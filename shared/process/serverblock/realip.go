@@ -38,6 +38,28 @@ func RealIP(client netip.AddrPort, values []string, recursive bool, trusted func
 	return client
 }
 
+// GuessClient returns the client that X-Real-IP or X-Forwarded-For names, or the zero value. A proxy that writes only one
+// of them passes on the client's value of the other, so neither can be preferred: if they differ, it returns both as disputed.
+//
+// trusted must not count 0.0.0.0/0. The search would pass the address that the proxy has added, and end at the client's own text.
+func GuessClient(realIP, forwardedFor []string, trusted func(netip.Addr) bool) (client netip.AddrPort, disputed [2]netip.Addr) {
+	stated := RealIP(netip.AddrPort{}, realIP, false, nil)
+	forwarded := RealIP(netip.AddrPort{}, forwardedFor, true, trusted)
+	if forwarded.IsValid() && trusted(forwarded.Addr()) {
+		// The client is in a trusted range itself, and only the last address is known not to be its own text.
+		forwarded = RealIP(netip.AddrPort{}, forwardedFor, false, nil)
+	}
+
+	switch {
+	case !stated.IsValid():
+		return forwarded, disputed
+	case !forwarded.IsValid(), stated.Addr().Unmap() == forwarded.Addr().Unmap():
+		return stated, disputed
+	}
+	plain := func(a netip.AddrPort) netip.Addr { return a.Addr().Unmap().WithZone("") } // a zone is free text
+	return netip.AddrPort{}, [2]netip.Addr{plain(stated), plain(forwarded)}
+}
+
 func parseAddr(s string) (netip.AddrPort, bool) {
 	if strings.Count(s, ":") == 1 || strings.Contains(s, "]:") {
 		a, err := netip.ParseAddrPort(s)

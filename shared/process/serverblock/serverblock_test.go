@@ -8,6 +8,9 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"math/big"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -66,5 +69,40 @@ func TestAddedHeaders(t *testing.T) {
 	headers.Add(&x)
 	if h := &x.Response.Header; h.Len() != 2 || h.Get("X-Lines") != "a  b" || h.Get("X-Scheme") != "is https" {
 		t.Errorf("got %v", h.Fields())
+	}
+}
+
+func TestAClientCannotChooseItsAddress(t *testing.T) {
+	network := func(text string) settings.Network { return settings.Network{Prefix: netip.MustParsePrefix(text)} }
+	for _, proxies := range []string{"127.0.0.1/32", "0.0.0.0/0"} {
+		var guard Guard
+		guard.Store(&Policy{ServerBlock: &settings.ServerBlock{
+			RealIP: settings.RealIP{From: []settings.Network{network(proxies)}},
+			Access: settings.AccessRules{{Network: network("10.0.0.0/8")}, {All: true, Deny: true}},
+		}})
+		server := httptest.NewServer(guard.Handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+		t.Cleanup(server.Close)
+
+		for _, c := range []struct {
+			realIP, forwardedFor string
+			want                 int
+		}{
+			{"10.0.0.1", "", 200},
+			{"", "192.0.2.1, 10.0.0.1", 200},
+			{"10.0.0.1", "10.0.0.2", 200},
+			{"", "", 403},
+			{"10.0.0.1", "192.0.2.1", 403},
+			{"192.0.2.1", "10.0.0.1", 403},
+			{"", "10.0.0.1, 192.0.2.1", 403},
+		} {
+			request := must(http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil))
+			request.Header.Set("X-Real-IP", c.realIP)
+			request.Header.Set("X-Forwarded-For", c.forwardedFor)
+			response := must(server.Client().Do(request))
+			_ = response.Body.Close()
+			if response.StatusCode != c.want {
+				t.Errorf("behind %s, %+v: got %d", proxies, c, response.StatusCode)
+			}
+		}
 	}
 }

@@ -42,7 +42,7 @@ var directiveSpecs = []directiveSpec{
 	},
 	{
 		"real_ip_header", inRequests, false, setField(parseText, func(b *ServerBlock) *string { return &b.RealIP.Header }),
-		"Header in which a peer in set_real_ip_from sends the client's IP address. Defaults to X-Real-IP.",
+		"Header in which a peer in set_real_ip_from sends the client's IP address. Unset, it is X-Real-IP or X-Forwarded-For, as for the proxy.",
 	},
 	{
 		"real_ip_recursive", inRequests, false, setField(parseBool, func(b *ServerBlock) *bool { return &b.RealIP.Recursive }),

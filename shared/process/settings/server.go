@@ -162,7 +162,7 @@ var suiteVersions = map[string][2]uint16{
 // Server returns the directives of a server. As in nginx, a block inherits a directive only if it
 // has none of that name itself; allow and deny count as one name.
 func (s *Settings) Server(server Server) *ServerBlock {
-	b := &ServerBlock{RealIP: RealIP{Header: "X-Real-IP"}, Clients: ClientCertificates{Depth: 1}, Proxy: DefaultUpstreams(), GRPC: DefaultUpstreams()}
+	b := &ServerBlock{Clients: ClientCertificates{Depth: 1}, Proxy: DefaultUpstreams(), GRPC: DefaultUpstreams()}
 	b.MinTLS, b.MaxTLS, _ = tlsVersions(strings.Fields(s.protocols)) // Load has checked it
 	b.Listeners = s.Listeners(serverListeners[server])
 
