@@ -13,6 +13,7 @@ var Hints = schema.Hints{
 	Groups:   []schema.FieldGroup{layout.Group("Token location", "*_names")},
 	Rules: []schema.Rule{
 		layout.Consumer("anonymous"),
+		schema.Risk("No request can present a token.").Unless("header_names uri_param_names cookie_names").Guarding(),
 		schema.Matches(schema.NameArgument, "uri_param_names"),
 		schema.Matches(schema.NameCookie, "cookie_names"),
 		schema.Matches(schema.NameHeader, "header_names"),

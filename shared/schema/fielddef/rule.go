@@ -37,6 +37,7 @@ type Rule struct {
 	// Wildcards means that a * in the name matches any text.
 	Wildcards bool
 	// Guards means that a name that cannot match leaves something open, so a write of one is refused.
+	// So is a write that has the rule's risk.
 	Guards bool
 }
 

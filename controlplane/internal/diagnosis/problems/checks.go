@@ -307,7 +307,7 @@ var checks = map[check]struct {
 		advice, Warning, "Clients limited as one",
 		"A load balancer that may be missing from `trusted_ips`: a rate limit refused its private address, or an address or country rule checked it, " +
 			"ignoring `X-Forwarded-For` or `X-Real-IP`.",
-		"If that is your load balancer, add it to trusted_ips and set real_ip_header to the header that it sends.",
+		"If that is your load balancer, add it to trusted_ips. If real_ip_header is set, it must name a header that the balancer sends.",
 	},
 	unhealthyTarget: {
 		targetFault, Error, "Unhealthy target",
