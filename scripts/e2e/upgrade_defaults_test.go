@@ -130,6 +130,15 @@ plugins: [{name: key-auth}, {name: ip-restriction, config: {deny: [127.0.0.1]}}]
 		current:  403,
 	},
 	{
+		name: "acl denies a consumer by its name",
+		document: `services: [{url: "http://127.0.0.1:$PLAIN_PORT", routes: [{paths: [/]}]}]
+consumers: [{username: ann, keyauth_credentials: [{key: k}]}]
+plugins: [{name: key-auth}, {name: acl, config: {deny: [ann]}}]`,
+		path:     "/?apikey=k",
+		released: 200,
+		current:  403,
+	},
+	{
 		name: "a termination precedes what responds",
 		document: `routes: [{paths: [/], plugins: [{name: redirect, config: {location: "https://a.test"}}]}]
 plugins: [{name: request-termination, config: {status_code: 451}}]`,

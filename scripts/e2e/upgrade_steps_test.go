@@ -14,7 +14,7 @@ import (
 const stepsDocument = `_format_version: "3.0"
 upstreams:
 - {name: probed, healthchecks: {active: {type: https, healthy: {interval: 60}}}}
-- {name: safe, healthchecks: {active: {healthy: {interval: 60}}}}
+- {name: safe, healthchecks: {active: {unhealthy: {interval: 0}}}}
 services:
 - name: s
   url: http://a.test
@@ -22,10 +22,12 @@ services:
   - name: r
     paths: [/r]
     plugins:
-    - {name: request-transformer, config: {replace: {headers: ["Host:$(headers.tenant)"]}}}
+    - {name: request-transformer, config: {replace: {headers: ["Host:$(headers.tenant)"], uri: "/a?b"}}}
     - {name: request-termination, config: {status_code: 200}}
     - {name: proxy-cache, config: {strategy: memory}}
     - {name: firewall}
+    - {name: key-auth, config: {key_names: []}}
+    - {name: acl, config: {deny: [ann]}}
     - {name: ip-restriction, config: {deny: [192.0.2.1]}}
     - {name: redirect, config: {location: "https://a.test"}}
     - {name: oauth2, config: {enable_client_credentials: true}}
@@ -40,6 +42,7 @@ services:
 // affectedBySteps has, for each step in order, the last names of the entities that its line must print. None is on the route "safe".
 var affectedBySteps = []string{
 	"request-transformer", "probed", "ip-restriction", "redirect", "oauth2", "forward-auth", "r", "request-termination", "proxy-cache", "firewall",
+	"probed", "request-transformer", "key-auth", "acl",
 }
 
 // TestUpgradeFromReleaseSteps runs the changelog's jq lines against the last release.
