@@ -164,6 +164,9 @@ func (c *healthChecker) startDueProbes(now time.Time) time.Duration {
 		if next.state.down.Load() {
 			interval = secondsToDuration(u.Entity.HealthChecks.Active.Unhealthy.Interval)
 		}
+		if interval <= 0 && next.state.failedDrained.Load() {
+			interval = u.shorterInterval()
+		}
 		remaining := next.probeTime(interval).Sub(now)
 		switch {
 		case interval <= 0:

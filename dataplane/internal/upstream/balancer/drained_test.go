@@ -50,6 +50,40 @@ func TestTargetThatBreaksWhileDrained(t *testing.T) {
 	})
 }
 
+func TestTargetReturnsFromADeploy(t *testing.T) {
+	const second = "10.0.0.1:2"
+	var isBroken atomic.Bool
+	balancer.ProbeWith(t, func(_ context.Context, address string) (int, error) {
+		if address == second && isBroken.Load() {
+			return 500, nil
+		}
+		return 200, nil
+	}, func() {})
+
+	for _, c := range []struct {
+		interval  float64
+		successes int
+	}{{0, 0}, {0, 1}, {3600, 0}, {3600, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			e := withActiveChecks("http")
+			e.HealthChecks.Active.Healthy.Interval = 10
+			e.HealthChecks.Active.Healthy.Successes = c.successes
+			e.HealthChecks.Active.Unhealthy.Interval = c.interval
+			u := newUpstream(t, e, targets(1, 1))
+			u.setTargets(targets(1, 0))
+			isBroken.Store(true)
+			time.Sleep(5 * time.Minute)
+
+			isBroken.Store(false)
+			u.setTargets(targets(1, 1))
+			time.Sleep(time.Second)
+			if n := countByAddress(t, u, 40)[second]; n != 20 {
+				t.Errorf("%+v: the repaired target got %d of 40 requests, want 20", c, n)
+			}
+		})
+	}
+}
+
 func TestSlowStartBeginsAfterTheDrain(t *testing.T) {
 	balancer.ProbeWith(t, func(context.Context, string) (int, error) { return 200, nil }, func() {})
 	synctest.Test(t, func(t *testing.T) {

@@ -73,12 +73,16 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 
 	healthy := status == statusPassed || slices.Contains(good.HTTPStatuses, status)
 	if o == Responded && healthy {
-		if !countsSuccesses(u.Entity) {
+		needed := good.Successes
+		if why == byChecks && s.failedDrained.Load() {
+			needed = max(needed, 1)
+		}
+		if needed == 0 && !countsSuccesses(u.Entity) {
 			return false
 		}
 		*n = resultCounts{successes: n.successes}
-		if s.down.Load() && incrementReachesLimit(&n.successes, good.Successes) {
-			return h.setDownLocked(s, false, why, fmt.Sprintf("%d successes", good.Successes))
+		if s.down.Load() && incrementReachesLimit(&n.successes, needed) {
+			return h.setDownLocked(s, false, why, fmt.Sprintf("%d successes", needed))
 		}
 		return false
 	}
@@ -92,19 +96,24 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 		return false
 	}
 
+	var detail string
 	switch {
 	case o == Failed && incrementReachesLimit(&n.tcpFailures, bad.TCPFailures):
-		return h.setDownLocked(s, true, why, fmt.Sprintf("%d connection failures", bad.TCPFailures))
+		detail = fmt.Sprintf("%d connection failures", bad.TCPFailures)
 	case o == TimedOut && incrementReachesLimit(&n.timeouts, bad.Timeouts):
-		return h.setDownLocked(s, true, why, fmt.Sprintf("%d timeouts", bad.Timeouts))
+		detail = fmt.Sprintf("%d timeouts", bad.Timeouts)
 	case listed && incrementReachesLimit(&n.failures, bad.HTTPFailures):
 		last := strconv.Itoa(status)
 		if status == statusNotServing {
 			last = "not SERVING"
 		}
-		return h.setDownLocked(s, true, why, fmt.Sprintf("%d bad statuses, the last one %s", bad.HTTPFailures, last))
+		detail = fmt.Sprintf("%d bad statuses, the last one %s", bad.HTTPFailures, last)
+	default:
+		return false
 	}
-	return false
+
+	s.failedDrained.Store(why == byChecks && slices.ContainsFunc(u.current.Load().drained, func(a *address) bool { return a.state == s }))
+	return h.setDownLocked(s, true, why, detail)
 }
 
 // countsSuccesses reports whether a success resets the failures of its kind of check. One count of successes is enough for
@@ -124,6 +133,7 @@ func (h *healthCounters) setDownLocked(s *addressState, down bool, why, detail s
 	h.why = why
 	h.detail = detail
 	if !down {
+		s.failedDrained.Store(false)
 		s.rampFrom.Store(now.UnixNano())
 		s.tries.endFailure()
 	}
@@ -139,6 +149,7 @@ func (h *healthCounters) applyMark(s *addressState, m *entity.TargetMark) {
 		return
 	}
 	h.marked = m.At
+	s.failedDrained.Store(false)
 	changed := h.setDownLocked(s, !m.Healthy, byOperator, "")
 	// An unhealthy mark replaces a check as the cause, so that the address stays down if that check is changed or removed.
 	if changed || !m.Healthy {

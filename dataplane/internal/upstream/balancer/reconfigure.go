@@ -75,14 +75,14 @@ func (u *Upstream) configureGroup() {
 			u.releaseVerdicts(cause)
 		}
 	}
-	if !sameCheck(before, u, byChecks) {
+	awaitsProbe := u.rampUndrained(before)
+	if awaitsProbe || !sameCheck(before, u, byChecks) {
 		g.b.checker.expedite(g)
 	}
-	u.rampUndrained(before)
 }
 
-// rampUndrained begins the slow start of the addresses that were drained in the previous version.
-func (u *Upstream) rampUndrained(before *Upstream) {
+// rampUndrained begins the slow start of the addresses that were drained in the previous version. It reports whether one is down.
+func (u *Upstream) rampUndrained(before *Upstream) (anyIsDown bool) {
 	drained := map[*addressState]bool{}
 	for _, a := range before.current.Load().drained {
 		drained[a.state] = true
@@ -92,8 +92,10 @@ func (u *Upstream) rampUndrained(before *Upstream) {
 	for _, a := range u.current.Load().all {
 		if drained[a.state] {
 			a.state.rampFrom.Store(now)
+			anyIsDown = anyIsDown || a.state.down.Load()
 		}
 	}
+	return anyIsDown
 }
 
 // releaseVerdicts puts the addresses that a check has taken out of rotation back in, and resets the check's counters.
