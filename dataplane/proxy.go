@@ -330,7 +330,8 @@ func trustsProxiedHeaders(s *settings.Settings) bool {
 	if choice := s.String("proxy_protocol_trust_headers"); choice != "auto" {
 		return choice == "on"
 	}
-	return !strings.EqualFold(s.String("real_ip_header"), "proxy_protocol")
+	header := s.String("real_ip_header")
+	return header != "" && !strings.EqualFold(header, "proxy_protocol")
 }
 
 // parseInstrumentations parses tracing_instrumentations.

@@ -9,7 +9,7 @@ import (
 
 func TestHeadersAfterPROXYAreNotTrustedIfItNamesTheClient(t *testing.T) {
 	for args, want := range map[string]bool{
-		"":                                  true,
+		"":                                  false,
 		"--real_ip_header proxy_protocol":   false,
 		"--real_ip_header CF-Connecting-IP": true,
 		"--nginx_proxy_real_ip_header X-Forwarded-For":                      true,

@@ -49,6 +49,8 @@ func TestClientWithoutRealIPHeader(t *testing.T) {
 		{proxies, "", []string{realIP + "192.0.2.1", forwardedFor + "192.0.2.9, 192.0.2.1:4000, 10.0.0.2"}, "192.0.2.1"},
 		{proxies, "", []string{realIP + "::ffff:192.0.2.1", forwardedFor + "192.0.2.1"}, "192.0.2.1"},
 		{proxies, "", []string{realIP + "10.1.1.1", forwardedFor + "10.1.1.1"}, "10.1.1.1"},
+		{proxies, "", []string{realIP + "10.1.1.1", forwardedFor + "10.1.1.1, 10.0.0.2"}, "10.1.1.1"},
+		{proxies, "", []string{realIP + "10.1.1.9", forwardedFor + "10.1.1.1, 10.0.0.2"}, peer},
 		{proxies, "", []string{realIP + "nonsense", forwardedFor + "192.0.2.1"}, "192.0.2.1"},
 		{proxies, "", []string{realIP + "192.0.2.1", forwardedFor + "unknown"}, "192.0.2.1"},
 		{proxies, "", []string{realIP + "192.0.2.9", forwardedFor + "192.0.2.9, 192.0.2.1"}, peer},

@@ -76,12 +76,12 @@ func (g *Guard) TLS(base *tls.Config) *tls.Config {
 	return out
 }
 
-// Listen opens l. A PROXY header names the client if real_ip_header is proxy_protocol and the peer is in
+// Listen opens l. A PROXY header names the client if real_ip_header is proxy_protocol or unset, and the peer is in
 // set_real_ip_from, as on the proxy's listeners.
 func (g *Guard) Listen(l settings.Listener) (net.Listener, error) {
 	return listen.Open(l, func(peer netip.Addr) bool {
 		p := g.Load()
-		return p != nil && p.usesProxyProtocol() && Contains(p.RealIP.From, peer)
+		return p != nil && (p.usesProxyProtocol() || p.RealIP.Header == "") && Contains(p.RealIP.From, peer)
 	})
 }
 

@@ -46,8 +46,11 @@ func GuessClient(realIP, forwardedFor []string, trusted func(netip.Addr) bool) (
 	stated := RealIP(netip.AddrPort{}, realIP, false, nil)
 	forwarded := RealIP(netip.AddrPort{}, forwardedFor, true, trusted)
 	if forwarded.IsValid() && trusted(forwarded.Addr()) {
-		// The client is in a trusted range itself, and only the last address is known not to be its own text.
-		forwarded = RealIP(netip.AddrPort{}, forwardedFor, false, nil)
+		// The client is in a trusted range itself, so the list does not show where the proxies end. X-Real-IP may.
+		isLater := func(a netip.Addr) bool { return a.Unmap() != stated.Addr().Unmap() }
+		if forwarded = RealIP(netip.AddrPort{}, forwardedFor, true, isLater); isLater(forwarded.Addr()) {
+			forwarded = RealIP(netip.AddrPort{}, forwardedFor, false, nil)
+		}
 	}
 
 	switch {

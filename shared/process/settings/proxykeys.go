@@ -94,7 +94,7 @@ var proxyKeys = []Key{
 		OneOf:       []string{"auto", "on", "off"},
 		Planes:      DataPlane,
 		Own:         true,
-		Description: "Trust the HTTP headers that follow the PROXY header of a peer in trusted_ips, as Kong does. Turn it on only if that peer overwrites the client's X-Forwarded-* headers, which a TCP load balancer cannot. auto is on unless real_ip_header is proxy_protocol.",
+		Description: "Trust the HTTP headers that follow the PROXY header of a peer in trusted_ips, as Kong does. Turn it on only if that peer overwrites the client's X-Forwarded-* headers, which a TCP load balancer cannot. auto is on if real_ip_header names an HTTP header.",
 	},
 	{
 		Name:        "real_ip_header",
