@@ -64,6 +64,28 @@ func TestRedirectToTheUpstreamsOwnHost(t *testing.T) {
 	}
 }
 
+func TestOwnRedirectLeadsToThePageThatWasMeant(t *testing.T) {
+	t.Parallel()
+	backend := redirectingBackend(t)
+	g := newRedirectGateway(t)
+	g.serve(
+		g.put("services", 1, `"url":"%s"`, backend),
+		g.put("routes", 1, `"paths":["/docs"],"service":1`),
+		g.put("routes", 2, `"paths":["/fixed"],"service":1`),
+		g.put("plugins", 1, `"name":"request-transformer","route":2,"config":{"replace":{"uri":"/items"}}`),
+	)
+	for _, c := range []struct{ path, to, want string }{
+		{"/docs/docs", "/docs/", "/docs/docs/"},
+		{"/docs/a", "/docs/a/", "/docs/a/"},
+		{"/docs/a", "/a", "/docs/a"},
+		{"/fixed/", "/items/", backend.String() + "/items/"},
+	} {
+		if got := g.get(c.path, "X-To: http://HOST"+c.to).Header.Get("Location"); got != c.want {
+			t.Errorf("%s, redirected to %s: got %q, want %q", c.path, c.to, got, c.want)
+		}
+	}
+}
+
 func TestCachedRedirectOfATarget(t *testing.T) {
 	t.Parallel()
 	g := newRedirectGateway(t)

@@ -49,8 +49,10 @@ func ownLocation(x *pdk.Exchange, location, sentHost, base string) (_ string, ok
 		return "", false
 	}
 
-	path, reachable := clientPath(x, path)
-	return x.Text.Concat(path, query), reachable && !startsWithHost(path)
+	// A plugin that sets a fixed path would send the same one again.
+	mapped, reachable := clientPath(x, path)
+	loops := mapped == x.Request.RawPath && path != x.Upstream.Path && strings.TrimPrefix(query, "?") == x.Request.RawQuery
+	return x.Text.Concat(mapped, query), reachable && !loops && !startsWithHost(mapped)
 }
 
 // namesSentHost reports whether a URL's authority is the Host that was sent. It may have the target's port, as nginx writes it.

@@ -148,7 +148,11 @@ func clientPath(x *pdk.Exchange, path string) (_ string, reachable bool) {
 	if !reachable {
 		return path, false
 	}
-	if _, hasPrefix := cutSegments(path, client); hasPrefix && upstream == "" { // from X-Forwarded-Prefix or Referer
+
+	// The upstream may have added the prefix itself, from X-Forwarded-Prefix or Referer, unless its own path is named like that.
+	_, hasPrefix := cutSegments(path, client)
+	_, wasSentPrefix := cutSegments(x.Upstream.Path, client)
+	if hasPrefix && upstream == "" && !wasSentPrefix {
 		return path, true
 	}
 	return cmp.Or(x.Text.Concat(client, rest), "/"), true
