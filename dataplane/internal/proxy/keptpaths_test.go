@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/configsync/config"
-	"github.com/sluice-gateway/sluice/shared/match/router"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/explain"
+	"github.com/sluice-gateway/sluice/shared/match/router"
 )
 
 const (
@@ -217,7 +217,18 @@ func TestARouteThatIsApartSkipsNoGuard(t *testing.T) {
 		n := 1 + random.IntN(4)
 		route := fmt.Sprintf(`"paths":[%q],"strip_path":%s,"service":%s`,
 			oneOf("/", "/a", "/a/b", "/ab", "/A", "/b", "/b/", "/c", "~/a/[bc]", "~/.*/b$", "~/(a|c)/b"), oneOf("true", "false", "false"), oneOf("1", "1", "2"))
-		route += oneOf("", "", `,"methods":["GET"]`, `,"methods":["PUT"]`) + oneOf("", "", `,"hosts":["example.com"]`, `,"hosts":["*.com"]`, `,"hosts":["other.test"]`)
+		route += oneOf(
+			"",
+			"",
+			`,"methods":["GET"]`,
+			`,"methods":["PUT"]`,
+		) + oneOf(
+			"",
+			"",
+			`,"hosts":["example.com"]`,
+			`,"hosts":["*.com"]`,
+			`,"hosts":["other.test"]`,
+		)
 		enabled := oneOf("true", "false")
 		for _, g := range []*gateway{quick, thorough} {
 			g.apply(
@@ -276,6 +287,15 @@ func TestAConditionHoldsInAnyReading(t *testing.T) {
 			200: {"/a/Public/x", "/a/Docs", "/Help"},
 			401: {"/a/public", "/Public/..%2Fx"},
 		}},
+		"a query that is like a path": {when(`http.path.startsWith("/app") && !(http.queries.next == "/Home")`), byStatus{
+			200: {"/app?next=/Home"},
+			401: {"/app?next=/home", "/App?next=/x"},
+		}},
+		"one that is guarded": {when(`http.path.startsWith("/app") && http.queries.path == "/Staff"`), byStatus{401: {"/App?path=/Staff"}}},
+		"a branch":            {when(`http.method == "GET" ? http.path.contains("Secret") : false`), byStatus{401: {"/secret", "/SECRET"}}},
+		"a refusal of capitals": {twoRoutes{openPlugins: []string{
+			`"name":"request-termination","config":{"status_code":400},"condition":"http.path.matches('[A-Z]')"`,
+		}}, byStatus{200: {"/abc"}, 400: {"/aBc"}}},
 		"a path and a method": {when(`http.path.startsWith("/admin") && http.method == "GET"`), byStatus{401: {"/Admin"}}},
 		"an escaped slash": {when(`!http.path.startsWith("/pkg/@a%2Fb")`), byStatus{
 			200: {"/pkg/@a%2Fb", "/pkg/@a%2Fb/1.0"},

@@ -114,7 +114,11 @@ func (p *Plan) limitersOf(q QuotaQuery, groups []*entity.ConsumerGroup) (configs
 
 	slices.SortFunc(configs, func(i, j *Instance) int {
 		a, b := i.Entity.Scope(), j.Entity.Scope()
-		return cmp.Or(cmp.Compare(b.Precedence(), a.Precedence()), groupOrder[a.ConsumerGroup]-groupOrder[b.ConsumerGroup], cmp.Compare(i.Entity.ID, j.Entity.ID))
+		return cmp.Or(
+			cmp.Compare(b.Precedence(), a.Precedence()),
+			groupOrder[a.ConsumerGroup]-groupOrder[b.ConsumerGroup],
+			cmp.Compare(i.Entity.ID, j.Entity.ID),
+		)
 	})
 	return configs
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 
@@ -18,11 +19,13 @@ type Spellings struct {
 	Paths, Suffixes []string
 	// NamesHEAD is set if it tells HEAD from GET, and EndsWithSlash if one of its patterns ends with "/$".
 	NamesHEAD, EndsWithSlash bool
+	// RefusesByCase is set for a termination with a pattern such as "[A-Z]", which is about the case itself.
+	RefusesByCase bool
 }
 
 var (
-	// token matches a string in either language of conditions, with its quotes, or an operator that joins comparisons.
-	token = regexp.MustCompile(`(?s)r#".*?"#|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|&&|\|\|`)
+	// token matches a string in either language of conditions, with its quotes, or an operator that ends a comparison.
+	token = regexp.MustCompile(`(?s)r#".*?"#|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|&&|\|\||\?`)
 	// field matches the start of a field's name. Its group is set for those of the path.
 	field = regexp.MustCompile(`\b(?:(http\.path)|(?:http|net|tls|kong|consumer\w*|route|service|principal)\.)`)
 	// suffixTest matches the end of the text before a suffix.
@@ -32,31 +35,32 @@ var (
 // conditionText is a string in a condition, at source[start:end].
 type conditionText struct {
 	start, end int
-	// isOfPath is set if the path is the only field of its comparison. One without a field continues the one before it.
-	isOfPath bool
+	reads      fieldKinds
 }
 
+// fieldKinds are the fields of a comparison. One without a field continues the one before it.
+type fieldKinds struct{ path, others bool }
+
 func textsOf(source string) (texts []conditionText) {
-	var readsPath, readsOthers, isOfPath bool
+	var reads, earlier fieldKinds
 	first := 0 // the index of the comparison's first text
 	position := 0
 	for _, at := range append(token.FindAllStringIndex(source, -1), []int{len(source), len(source)}) {
 		for _, name := range field.FindAllStringSubmatch(source[position:at[0]], -1) {
-			readsPath = readsPath || name[1] != ""
-			readsOthers = readsOthers || name[1] == ""
+			reads.path = reads.path || name[1] != ""
+			reads.others = reads.others || name[1] == ""
 		}
 		position = at[1]
-		if text := source[at[0]:at[1]]; text != "&&" && text != "||" && text != "" {
+		if strings.ContainsAny(source[at[0]:at[1]], `"'`) {
 			texts = append(texts, conditionText{start: at[0], end: at[1]})
 			continue
 		}
 
-		isOfPath = (readsPath || isOfPath) && !readsOthers
+		earlier = cmp.Or(reads, earlier)
 		for ; first < len(texts); first++ {
-			texts[first].isOfPath = isOfPath
+			texts[first].reads = earlier
 		}
-		readsPath = false
-		readsOthers = false
+		reads = fieldKinds{}
 	}
 	return texts
 }
@@ -76,19 +80,23 @@ func spellingsOf(i *Instance) *Spellings {
 	for _, at := range textsOf(source) {
 		quoted := source[at.start:at.end]
 		text := strings.Trim(strings.TrimPrefix(quoted, "r#"), `"'#^`)
-		isPath := strings.HasPrefix(text, "/")
+		isPath := strings.HasPrefix(text, "/") && (at.reads.path || !at.reads.others)
+		if !isPath && at.reads != (fieldKinds{path: true}) {
+			continue
+		}
+
 		if isPath {
 			s.Paths = append(s.Paths, text)
 		}
-		if at.isOfPath && suffixTest.MatchString(source[:at.start]) {
+		if suffixTest.MatchString(source[:at.start]) {
 			s.Suffixes = append(s.Suffixes, text)
 		}
-		if isPath || at.isOfPath {
-			copy(lower[at.start:], lowerPattern(quoted))
-		}
+		onlyCapitals := strings.Contains(text, "A-Z") && !strings.Contains(text, "a-z")
+		s.RefusesByCase = s.RefusesByCase || (onlyCapitals && i.Plugin.Traits.EndsRequests)
+		copy(lower[at.start:], lowerPattern(quoted))
 	}
 
-	if string(lower) != source {
+	if string(lower) != source && !s.RefusesByCase {
 		if compiled, err := condition.Compile(string(lower)); err == nil {
 			s.Lower = compiled
 		}

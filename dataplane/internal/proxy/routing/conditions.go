@@ -114,7 +114,7 @@ func (c *conditionSearch) holdsInAnyCase(f Form, eval Evaluator) bool {
 	}
 
 	s := c.config.Spellings
-	if !s.ReadsPath {
+	if !s.ReadsPath || s.RefusesByCase {
 		return false
 	}
 	lower := c.lower(f.Path)
