@@ -68,12 +68,15 @@ func TestVouchedHeadersBesideOtherPlugins(t *testing.T) {
 
 	for plugin, want := range map[string]string{
 		login: "checked-sent",
-		login + `,"condition":"http.method == \"PUT\""`:                                                  "",
-		`"name":"request-transformer","config":{"add":{"headers":["X-User:guest"]}}`:                     "guest",
-		`"name":"request-transformer","config":{"append":{"headers":["X-User:guest"]}}`:                  "guest",
-		`"name":"request-transformer","config":{"rename":{"headers":["X-User:X-Remote"]}}`:               "",
-		fmt.Sprintf(`"name":"forward-auth","config":{"url":%q,"request_headers":["X-User"]}`, needsUser): "",
-		`"name":"key-auth","config":{"key_names":["X-User"],"hide_credentials":false}`:                   "sent",
+		login + `,"condition":"http.method == \"PUT\""`:                                                             "",
+		`"name":"request-transformer","config":{"add":{"headers":["X-User:guest"]}}`:                                "guest",
+		`"name":"request-transformer","config":{"append":{"headers":["X-User:guest"]}}`:                             "guest",
+		`"name":"pre-function","config":{"access":["kong.service.request.add_header('X-User','guest')"]}`:           "guest",
+		`"name":"post-function","config":{"access":["kong.service.request.add_header('X-User','guest')"]}`:          "guest",
+		`"name":"pre-function","config":{"access":["kong.service.request.set_headers({['X-User']={'sent','b'}})"]}`: "sent,b",
+		`"name":"request-transformer","config":{"rename":{"headers":["X-User:X-Remote"]}}`:                          "",
+		fmt.Sprintf(`"name":"forward-auth","config":{"url":%q,"request_headers":["X-User"]}`, needsUser):            "",
+		`"name":"key-auth","config":{"key_names":["X-User"],"hide_credentials":false}`:                              "sent",
 	} {
 		g.serve(append(g.parseEntities([]string{`consumers 11 "username":"a"`, `keyauth_credentials 12 "consumer":@11,"key":"sent"`}),
 			g.put("services", 1, `"url":%q`, backend),

@@ -2,6 +2,7 @@ package headers
 
 import (
 	"slices"
+	"unsafe"
 
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/shared/pdk"
@@ -12,8 +13,14 @@ import (
 type Vouched struct {
 	// inherited names the headers of a subrequest that do not come from the client.
 	inherited []string
-	// sent names those that wait for Remove.
-	sent []string
+	// sent are those that wait for Remove.
+	sent []sentHeader
+}
+
+// sentHeader has the client's values of a header.
+type sentHeader struct {
+	name   string
+	values []string
 }
 
 // Inherit notes which headers of a subrequest its parent's plugins have set. configured are those that the calling plugin sets.
@@ -39,7 +46,7 @@ func (v *Vouched) Find(h *pdk.Header, current *plan.Plan, route *plan.Route) {
 
 		isInherited := slices.ContainsFunc(v.inherited, func(other string) bool { return pdk.SameHeaderName(other, name) })
 		if !isInherited && !route.Chain.ReadsCredentialFrom(name) {
-			v.sent = append(v.sent, name)
+			v.sent = append(v.sent, sentHeader{name, h.Values(nil, name)})
 		}
 	}
 }
@@ -49,10 +56,29 @@ func (v *Vouched) AreSent() bool { return len(v.sent) > 0 }
 
 // Remove removes those that no plugin has replaced.
 func (v *Vouched) Remove(h *pdk.Header) {
-	for _, name := range v.sent {
-		if !h.IsEdited(name) {
-			h.Del(name)
+	for _, s := range v.sent {
+		if h.IsEdited(s.name) {
+			s.removeIfAddedTo(h)
+		} else {
+			h.Del(s.name)
 		}
 	}
 	v.sent = nil
+}
+
+// removeIfAddedTo removes the client's values if a plugin has only added its own after them. Equal texts would not show
+// that, because a login may set what the client has guessed, so it compares their addresses.
+//
+//go:noinline
+func (s sentHeader) removeIfAddedTo(h *pdk.Header) {
+	values := h.Values(nil, s.name)
+	isSame := func(a, b string) bool { return unsafe.StringData(a) == unsafe.StringData(b) }
+	if len(values) <= len(s.values) || !slices.EqualFunc(values[:len(s.values)], s.values, isSame) {
+		return
+	}
+
+	h.Del(s.name)
+	for _, value := range values[len(s.values):] {
+		h.Add(s.name, value)
+	}
 }
