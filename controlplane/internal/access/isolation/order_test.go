@@ -28,13 +28,15 @@ func risksOf(t *testing.T, configs ...string) []risk {
 }
 
 const (
-	operatorDenial = `"name":"request-termination","config":{"status_code":403,"message":"{vault://env/why}"}`
-	operatorCheck  = `"name":"post-function","config":{"access":["kong.response.exit(403)"]}`
-	operatorSecret = `"name":"post-function","config":{"access":["kong.service.request.set_header('K', os.getenv('K'))"]}`
-	operatorToken  = `"name":"upstream-oauth","config":{"oauth":{"client_secret":"{vault://env/k}"}}`
-	operatorLambda = `"name":"aws-lambda","config":{"aws_key":"k","aws_secret":"{vault://env/k}"}`
-	operatorLog    = `"name":"http-log","config":{"http_endpoint":"{vault://env/url}"}`
-	tenantLambda   = `"name":"aws-lambda","config":{"aws_key":"k","aws_secret":"s","aws_region":"eu-west-1","function_name":"f"}`
+	operatorDenial    = `"name":"request-termination","config":{"status_code":403,"message":"{vault://env/why}"}`
+	operatorCheck     = `"name":"post-function","config":{"access":["kong.response.exit(403)"]}`
+	operatorSecret    = `"name":"post-function","config":{"access":["kong.service.request.set_header('K', os.getenv('K'))"]}`
+	operatorToken     = `"name":"upstream-oauth","config":{"oauth":{"client_secret":"{vault://env/k}"}}`
+	operatorLambda    = `"name":"aws-lambda","config":{"aws_key":"k","aws_secret":"{vault://env/k}"}`
+	operatorLog       = `"name":"http-log","config":{"http_endpoint":"{vault://env/url}"}`
+	operatorSignature = `"name":"standard-webhooks","config":{"secret_v1":"{vault://env/k}"}`
+	tenantCall        = `"name":"ai-request-transformer"`
+	tenantLambda      = `"name":"aws-lambda","config":{"aws_key":"k","aws_secret":"s","aws_region":"eu-west-1","function_name":"f"}`
 )
 
 func TestRisksFollowTheOrderOfTheChain(t *testing.T) {
@@ -69,6 +71,8 @@ func TestRisksFollowTheOrderOfTheChain(t *testing.T) {
 		{"through an operator's ordering", []string{operatorToken, operatorLog + before("cors"), `"name":"proxy-cache"` + before("http-log")}, precedes},
 		{"behind an operator's ordering", []string{operatorDenial + before("*"), `"name":"request-transformer"` + before("acl")}, ""},
 		{"a cycle undoes that", []string{operatorDenial + before("acl"), `"name":"acl"` + before("request-termination"), `"name":"request-transformer"`}, precedes},
+		{"a check that is held back behind a call", []string{operatorSignature, tenantCall, `"name":"cors"` + before("standard-webhooks")}, precedes},
+		{"without such a call", []string{operatorSignature, `"name":"request-transformer"`, `"name":"cors"` + before("standard-webhooks")}, ""},
 		{"a consumer's ordering has no effect", []string{operatorCheck, tenantLambda + beforeLog + `,"consumer":{"id":"c"}`}, ""},
 		{"nor has that of a stream", []string{operatorCheck, tenantLambda + beforeLog + `,"protocols":["tcp"]`}, ""},
 		{"before a custom plugin", []string{operatorDenial + before("*"), `"name":"request-transformer"` + before("own")}, precedes},

@@ -197,8 +197,10 @@ func (t *topology) compareChains(at chain.Place, configs []*pluginConfig, moves 
 			isAhead := isKnown && with.MayPrecede(q, p)
 			mayBeAhead := isAhead || !isKnown || isUndecided
 			cycleUndoesOrdering := isAhead && with.Cycle != nil
+			callsAhead := isAhead && q.Plugin.Traits.CallsServer
 			for _, by := range ordered {
-				if cycleUndoesOrdering || (mayBeAhead && by.movesUp(q.Plugin.Name)) {
+				holdsBack := callsAhead && slices.Contains(slices.Concat(by.ordering()), p.Plugin.Name) // no stage moves up a named guard
+				if cycleUndoesOrdering || holdsBack || (mayBeAhead && by.movesUp(q.Plugin.Name)) {
 					moves[reordering{q.Plugin.Name, by, p.Value}] = true
 				}
 			}
