@@ -243,3 +243,16 @@ func TestRenameThatDropsAGuardWarns(t *testing.T) {
 		}
 	}
 }
+
+func TestRenamedRouteIsKnownByAnyOfItsPaths(t *testing.T) {
+	const document = formatLine + "services: [{name: %s, host: h, plugins: [%s], routes: [{name: %[1]s, paths: [%[3]s]}]}]"
+	for paths, want := range map[string]int{"/b, /a": 1, "/a, /b, /c": 1, "/b": 1, "/c": 0} {
+		g := newGateway(t, nil)
+		g.apply(fmt.Sprintf(document, "guarded", "{name: key-auth}", "/a, /b"))
+		_, err := g.diff(fmt.Sprintf(document, "open", "", paths))
+		g.check(err)
+		if got := strings.Count(g.warnings, "no longer pass key-auth"); got != want {
+			t.Errorf("to [%s]: warnings = %q, want %d about key-auth", paths, g.warnings, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package review
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -28,28 +29,48 @@ type routeMove struct{ from, to routePlace }
 // routeChanges finds the routes that get another service or kind of traffic, or whose conditions go to a new route.
 type routeChanges struct {
 	moves []routeMove
-	// created and deleted are keyed by a hash of the workspace and the conditions.
+	// created and deleted are keyed by the results of conditionsOf.
 	created, deleted map[model.Hash]routePlace
 }
 
 func (c *routeChanges) note(id string, before, after []byte) {
-	from, oldConditions := placeOf(id, before)
-	to, newConditions := placeOf(id, after)
+	old, _ := schema.DecodeObject(before) // nil if it is absent
+	written, _ := schema.DecodeObject(after)
+	from := placeOf(id, old)
+	to := placeOf(id, written)
+
 	switch {
 	case before == nil:
-		c.created[newConditions] = to
+		for _, key := range conditionsOf(written) {
+			c.created[key] = to
+		}
 	case after == nil:
-		c.deleted[oldConditions] = from
+		for _, key := range conditionsOf(old) {
+			c.deleted[key] = from
+		}
 	case from.Place != to.Place:
 		c.moves = append(c.moves, routeMove{from, to})
 	}
 }
 
-func placeOf(id string, route []byte) (_ routePlace, conditions model.Hash) {
-	o, _ := schema.DecodeObject(route) // nil if it is absent
-	at := chain.Place{Route: id, Service: model.RefID(o, "service"), Traffic: chain.TrafficOfStoredRoute(o)}
-	place := routePlace{at, schema.GetString(o, schema.WorkspaceID), schema.GetString(o, "name")}
-	return place, model.HashOf(place.workspace, model.KeyOfFields(strings.Fields(model.RouteConditions), o))
+func placeOf(id string, route schema.Object) routePlace {
+	at := chain.Place{Route: id, Service: model.RefID(route, "service"), Traffic: chain.TrafficOfStoredRoute(route)}
+	return routePlace{at, schema.GetString(route, schema.WorkspaceID), schema.GetString(route, "name")}
+}
+
+// conditionsOf returns a hash of a route's workspace and conditions for each of its paths.
+func conditionsOf(route schema.Object) (keys []model.Hash) {
+	fields := slices.DeleteFunc(strings.Fields(model.RouteConditions), func(name string) bool { return name == "paths" })
+	others := schema.GetString(route, schema.WorkspaceID) + model.KeyOfFields(fields, route)
+
+	paths, _ := route["paths"].([]any)
+	if len(paths) == 0 {
+		paths = []any{"/"}
+	}
+	for _, path := range paths {
+		keys = append(keys, model.HashOf(others, fmt.Sprint(path)))
+	}
+	return keys
 }
 
 func (c *routeChanges) allMoves() []routeMove {
@@ -59,8 +80,10 @@ func (c *routeChanges) allMoves() []routeMove {
 			moves = append(moves, routeMove{from, to})
 		}
 	}
-	slices.SortFunc(moves, func(a, b routeMove) int { return strings.Compare(a.to.Route, b.to.Route) })
-	return moves
+	slices.SortFunc(moves, func(a, b routeMove) int {
+		return cmp.Or(strings.Compare(a.to.Route, b.to.Route), strings.Compare(a.from.Route, b.from.Route))
+	})
+	return slices.Compact(moves)
 }
 
 // chosen returns the config that runs on a route, among the guards with the name, consumer and group of like, or nil.
