@@ -5,7 +5,6 @@
 package basicauth
 
 import (
-	"crypto/sha256"
 	"crypto/subtle"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -97,7 +96,7 @@ var Credentials = &entity.Def{
 			Field:           "password",
 			IsHashed:        func(schema.Object) bool { return true },
 			NeedsConsumerID: needsConsumerID,
-			LooksPlain:      func(hash string) bool { return len(hash) == 2*sha256.Size },
+			LooksPlain:      isKongHash,
 		},
 	},
 }

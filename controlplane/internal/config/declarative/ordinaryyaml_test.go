@@ -91,8 +91,10 @@ routes:
   plugins:
   - {name: request-termination, _config: named, consumer: {username: TEXT}}
 `
-	texts := []string{"20240101", "-5", "007", "0100", "089", "0x1F", "0o17", "1_000", "1.10", "1.0", "1e3", "12e999", ".inf",
-		"123456789012345678901234567890", "true", "False", "no", "ON", "2024-01-01"}
+	texts := []string{
+		"20240101", "-5", "007", "0100", "089", "0x1F", "0o17", "1_000", "1.10", "1.0", "1e3", "12e999", ".inf",
+		"123456789012345678901234567890", "true", "False", "no", "ON", "2024-01-01",
+	}
 	runEachReading(t, func(t *testing.T, load func(*fixture, string) error) {
 		w := newFixture(t)
 		for _, text := range texts {

@@ -48,7 +48,7 @@ func looksHashed(password string) bool {
 	return sha1Hash.MatchString(password) || sha256Hash.MatchString(password)
 }
 
-// markPasswordHash marks a password that is a hash from Kong. Without _transform, 40 hex digits are one in a dump or
+// markPasswordHash marks a password that is a hash from Kong. Without _transform, 40 hex digits are one in
 // a migration, and elsewhere must match the stored credential. Generated passwords often have 64, so those are hashes
 // only in a migration.
 func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *pathNode, consumerHasID bool) {
@@ -70,7 +70,7 @@ func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *
 		return
 	case !saysHashed && f.transform != nil:
 		return
-	case saysHashed, isSHA1 && migrating, isSHA1 && f.info.keepExistingIDs && consumerHasID:
+	case saysHashed, isSHA1 && migrating:
 		fields["password"] = basicauth.KongMark + password
 	case isSHA1:
 		fields["password"] = basicauth.UnstatedMark + password

@@ -38,7 +38,7 @@ func TestPasswordsInDocuments(t *testing.T) {
 		"in clear":              documentWithPassword("", "bp"),
 		"in clear, and said so": documentWithPassword("_transform: true\n", "bp"),
 		"hashed by Kong":        documentWithPassword("_transform: false\n", kongHashOfBob),
-		"a dump of Sluice":      documentWithPassword("_plugin_configs: {_sluice: {keep_existing_ids: true}}\n", kongHashOfBob),
+		"a dump of Sluice":      documentWithPassword("_transform: false\n_plugin_configs: {_sluice: {keep_existing_ids: true}}\n", kongHashOfBob),
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newFixture(t)
@@ -126,15 +126,16 @@ func TestAmbiguousPasswordsAreReported(t *testing.T) {
 		migrate, isHash bool
 		warning, err    string
 	}{
-		"a SHA-256 dump":          {document: documentWithPassword("", long), migrate: true, isHash: true, warning: "taken as Kong's hashes"},
-		"a SHA-256 export":        {document: documentWithPassword("_transform: false\n", long), isHash: true},
-		"a generated password":    {document: documentWithPassword("", long), warning: "taken as the password"},
-		"a declared password":     {document: withoutID(documentWithPassword("_transform: true\n", long)), migrate: true},
-		"a migration without IDs": {document: withoutID(documentWithPassword("", kongHashOfBob)), migrate: true, err: "--with-id"},
-		"a load without IDs":      {document: withoutID(documentWithPassword("_transform: false\n", kongHashOfBob)), isHash: true, warning: "--with-id"},
-		"40 digits without an ID": {document: withoutID(documentWithPassword("", kongHashOfBob)), err: "add _transform: true"},
-		"40 digits with an ID":    {document: documentWithPassword("", kongHashOfBob), err: "add _transform: true"},
-		"a migration of decK's":   {document: documentWithPassword("", kongHashOfBob), migrate: true, isHash: true},
+		"a SHA-256 dump":            {document: documentWithPassword("", long), migrate: true, isHash: true, warning: "taken as Kong's hashes"},
+		"a SHA-256 export":          {document: documentWithPassword("_transform: false\n", long), isHash: true},
+		"a generated password":      {document: documentWithPassword("", long), warning: "taken as the password"},
+		"a declared password":       {document: withoutID(documentWithPassword("_transform: true\n", long)), migrate: true},
+		"a migration without IDs":   {document: withoutID(documentWithPassword("", kongHashOfBob)), migrate: true, err: "--with-id"},
+		"a load without IDs":        {document: withoutID(documentWithPassword("_transform: false\n", kongHashOfBob)), isHash: true, warning: "--with-id"},
+		"40 digits without an ID":   {document: withoutID(documentWithPassword("", kongHashOfBob)), err: "add _transform: true"},
+		"40 digits with an ID":      {document: documentWithPassword("", kongHashOfBob), err: "add _transform: true"},
+		"40 digits added to a dump": {document: documentWithPassword("_info: {keep_existing_ids: true}\n", kongHashOfBob), err: "add _transform: true"},
+		"a migration of decK's":     {document: documentWithPassword("", kongHashOfBob), migrate: true, isHash: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newFixture(t)

@@ -164,7 +164,7 @@ func (d *dumper) encode(p *placement) (encodedEntity, error) {
 	if transformed || e.isOnlyValidAsStored() {
 		d.result.Stored = true
 	}
-	if d.mayHaveMistake(e) || e.isAmbiguous() {
+	if d.mayHaveMistake(e) || hasNull(e.in) { // in another document, a null can be the default
 		d.result.KeepExistingIDs = true // which marks the document as a dump
 	}
 	d.keepNeededIdentity(e)
@@ -203,15 +203,6 @@ func (e *dumpedEntity) isOnlyValidAsStored() bool {
 		return false
 	}
 	return password.LooksPlain(model.UniqueValue(e.in, password.Field))
-}
-
-// isAmbiguous reports whether the entity may mean something else in a document that is not a dump. There, a null can
-// be the default, and a hash that does not name its algorithm can be a password.
-func (e *dumpedEntity) isAmbiguous() bool {
-	if !hasHashSaltedWithID(e.kind, e.in, true) {
-		return hasNull(e.in)
-	}
-	return !strings.HasPrefix(model.UniqueValue(e.in, e.kind.Declared.Traits.Password.Field), "$")
 }
 
 func hasNull(v any) bool {
