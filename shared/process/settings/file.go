@@ -56,13 +56,13 @@ func parseFile(text string) (lines, bad []fileLine) {
 			continue
 		}
 
-		commentIsSpaced := len(comment) < 2 || comment[1] == ' ' || comment[1] == '\t'
+		commentIsOneWord := len(strings.Fields(comment)) == 1 && strings.Trim(comment, "# \t") != ""
 		lines = append(lines, fileLine{
 			number:            i + 1,
 			key:               key,
 			text:              strings.TrimSpace(value),
 			touchesComment:    touchesComment && value != "",
-			startsWithComment: value == "" && !commentIsSpaced,
+			startsWithComment: value == "" && commentIsOneWord,
 		})
 	}
 

@@ -397,10 +397,10 @@ func keyOfVariable(name string) (key string, ok bool) {
 	return strings.ToLower(key), ok && !isServiceLink(key) && !slices.Contains(nonSettingVariables, key)
 }
 
-// isNginxLogFormat reports whether a variable holds the format of an access log, as KONG_LOG_FORMAT does for many
+// isNginxLogFormat reports whether a variable holds the format of an access log or its name, as KONG_LOG_FORMAT does for many
 // nginx templates. Sluice's log_format is another setting.
 func isNginxLogFormat(key, text string) bool {
-	return key == "log_format" && strings.Contains(text, "$")
+	return key == "log_format" && text != "" && !slices.Contains(lookupKey(BothPlanes, key).OneOf, text)
 }
 
 // datadogHostVariable is the name, without KONG_, of a variable that the datadog plugin reads directly.

@@ -16,6 +16,8 @@ func TestHashSignInAFile(t *testing.T) {
 		"pg_password = #abcd":                 true,
 		"alert_webhook_url = https://a.test#": true,
 		`pg_user = ab\#cd`:                    false,
+		"pg_password =   #fill this in":       false,
+		"pg_password =   ## note":             false,
 		"pg_user = ab # cd":                   false,
 		"pg_user = ab\t#cd":                   false,
 		"pg_password =      # as in Kong's":   false,
@@ -36,7 +38,7 @@ func TestPrefixesAreEquivalent(t *testing.T) {
 	prefix := "--prefix=" + t.TempDir()
 	for _, plane := range []settings.Plane{settings.ControlPlane, settings.DataPlane} {
 		for _, k := range settings.Keys(plane) {
-			if !k.Own {
+			if !k.Own || k.Name == "log_format" { // see the next test
 				continue
 			}
 			outcome := func(variable string) string {
@@ -55,9 +57,12 @@ func TestPrefixesAreEquivalent(t *testing.T) {
 }
 
 func TestLogFormatOfAnNginxTemplateIsIgnored(t *testing.T) {
-	s := mustLoad(t, settings.DataPlane, []string{"KONG_LOG_FORMAT=$remote_addr $status"})
-	if s.String("log_format") != "text" || !strings.Contains(fmt.Sprint(s.Warnings()), "KONG_LOG_FORMAT") {
-		t.Errorf("log_format is %s with the warnings %q, want the default and a warning", s.String("log_format"), s.Warnings())
+	for value, want := range map[string]string{"$remote_addr $status": "text", "combined": "text", "json": "json"} {
+		s := mustLoad(t, settings.DataPlane, []string{"KONG_LOG_FORMAT=" + value})
+		isIgnored := strings.Contains(fmt.Sprint(s.Warnings()), "KONG_LOG_FORMAT")
+		if s.String("log_format") != want || isIgnored != (value != want) {
+			t.Errorf("%s: log_format is %s with the warnings %q, want %s", value, s.String("log_format"), s.Warnings(), want)
+		}
 	}
 }
 
