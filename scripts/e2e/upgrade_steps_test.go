@@ -18,6 +18,7 @@ upstreams:
 services:
 - name: s
   url: http://a.test
+  retries: null
   routes:
   - name: r
     paths: [/r]
@@ -42,7 +43,7 @@ services:
 // affectedBySteps has, for each step in order, the last names of the entities that its line must print. None is on the route "safe".
 var affectedBySteps = []string{
 	"request-transformer", "probed", "ip-restriction", "redirect", "oauth2", "forward-auth", "r", "request-termination", "proxy-cache", "firewall",
-	"probed", "request-transformer", "key-auth", "acl",
+	"probed", "request-transformer", "s", "key-auth", "acl",
 }
 
 // TestUpgradeFromReleaseSteps runs the changelog's jq lines against the last release.

@@ -68,8 +68,10 @@ func routeFiltersField(description string) schema.Field {
 		nginxFilterField(),
 		extraField(schema.Field{Name: "preserve_path", Type: schema.Boolean}, "Forward the path as the client sent it, with its repeated slashes and escapes."),
 		extraField(schema.Field{Name: "forward_host_port", Type: schema.Boolean}, "Keep the port of the client's Host header in X-Forwarded-Host."),
-		extraField(schema.Field{Name: "rewrite_redirects", Type: schema.Boolean},
-			"Map the upstream's redirects and cookie paths back to the client's host and path prefix. Unset, only redirects to the upstream's own host are mapped."),
+		extraField(
+			schema.Field{Name: "rewrite_redirects", Type: schema.Boolean},
+			"Map the upstream's redirects and cookie paths back to the client's host and path prefix. Unset, only redirects to the upstream's own host are mapped.",
+		),
 	).Named("filters")
 	f.Checks = []schema.EntityCheck{{MutuallyExclusive: []string{"rewrite", "redirect"}}}
 	return extraField(f, description)

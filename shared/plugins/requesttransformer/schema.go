@@ -64,7 +64,9 @@ var pluginSchema = schema.Describe(requestTransformerDescriptions, &schema.Schem
 			operationField("rename", "Names to change, as old:new.", schema.HeaderEntry(true)),
 			operationField("replace", "Values to set only if present, as name:value.", checkHeader,
 				schema.Field{Name: "uri", Type: schema.String, Check: template.Check, CheckName: "template"}.
-					Described("Replaces the whole upstream path, including the service's path. Arguments after a ? precede the client's query, and replace those of the same names.")),
+					Described(
+						"Replaces the whole upstream path, including the service's path. Arguments after a ? precede the client's query, and replace those of the same names.",
+					)),
 			operationField("add", "Values to set only if absent, as name:value.", checkHeader),
 			operationField("append", "Values to add alongside existing ones, as name:value.", checkHeader),
 		).With(schema.Public, "remove rename").With(schema.PublicName, "replace add append").With(schema.PublicURL, "replace.uri"),

@@ -131,7 +131,7 @@ func TestCostOfQueries(t *testing.T) {
 		{"query($n:Int=9,$n:Int){a}", "defined twice"},
 		{"query a{a} query b{b}", "exactly one"},
 		{"mutation{users{id}}", "does not have"},
-		{"{users{nmae}}", "nmae"},
+		{"{users{nickname}}", "nickname"},
 		{strings.Repeat("{a", 2000) + strings.Repeat("}", 2000), "valid GraphQL"},
 		{"{" + strings.Repeat("a ", maxTokens) + "}", "valid GraphQL"},
 	} {
