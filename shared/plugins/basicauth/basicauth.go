@@ -5,6 +5,7 @@
 package basicauth
 
 import (
+	"crypto/sha256"
 	"crypto/subtle"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -96,7 +97,7 @@ var Credentials = &entity.Def{
 			Field:           "password",
 			IsHashed:        func(schema.Object) bool { return true },
 			NeedsConsumerID: needsConsumerID,
-			LooksPlain:      isKongHash,
+			LooksPlain:      func(hash string) bool { return len(hash) == 2*sha256.Size },
 		},
 	},
 }

@@ -58,8 +58,16 @@ func dumpMeta(dump *bulk.Dump, workspace string) schema.Object {
 	if dump.Selection.SkipConsumers {
 		info["skip_consumers"] = true // without it, applying the dump would delete all consumers; decK would too, but it refuses this field
 	}
+
+	mark := schema.Object{}
 	if dump.KeepExistingIDs {
-		document["_plugin_configs"] = schema.Object{dumpMark: schema.Object{"keep_existing_ids": true}}
+		mark["keep_existing_ids"] = true
+	}
+	if dump.HasBareHashes {
+		mark[keyPasswordHashes] = true
+	}
+	if len(mark) > 0 {
+		document["_plugin_configs"] = schema.Object{dumpMark: mark}
 	}
 
 	lookup := schema.Object{}

@@ -6,6 +6,9 @@ import "github.com/sluice-gateway/sluice/shared/schema"
 // everywhere else, and ignores an entry that no plugin names.
 const dumpMark = "_sluice"
 
+// keyPasswordHashes is the member of dumpMark which says that 40 hex digits are a hash. decK refuses "_transform: false".
+const keyPasswordHashes = "password_hashes"
+
 const dumpMarkPath = "_plugin_configs." + dumpMark + ".keep_existing_ids"
 
 // liftDumpMark copies a dump's keep_existing_ids to _info, where a file can also set it. A value

@@ -294,7 +294,8 @@ func agree(path string, a, b any) bool {
 	}
 	earlier, wasObject := a.(schema.Object)
 	later, isObject := b.(schema.Object)
-	if !wasObject || !isObject || path != "_info.default_lookup_tags" {
+	mergesByMember := path == "_info.default_lookup_tags" || path == "_plugin_configs."+dumpMark
+	if !wasObject || !isObject || !mergesByMember {
 		return reflect.DeepEqual(withoutSpellings(a), withoutSpellings(b))
 	}
 	for kind, tags := range later {

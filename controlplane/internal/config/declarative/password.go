@@ -49,7 +49,7 @@ func looksHashed(password string) bool {
 }
 
 // markPasswordHash marks a password that is a hash from Kong. Without _transform, 40 hex digits are one in
-// a migration, and elsewhere must match the stored credential. Generated passwords often have 64, so those are hashes
+// a migration or in a dump that says so, and elsewhere must match the stored credential. Generated passwords often have 64, so those are hashes
 // only in a migration.
 func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *pathNode, consumerHasID bool) {
 	password, ok := passwordOf(def, fields)
@@ -59,6 +59,7 @@ func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *
 
 	migrating := f.s.keep != nil
 	saysHashed := f.info.hashedPasswords || f.transform == false
+	isMarked := schema.Get(f.configs, dumpMark+"."+keyPasswordHashes) == true
 	isSHA1 := sha1Hash.MatchString(password)
 	switch {
 	case upgradedHash.MatchString(password):
@@ -70,7 +71,7 @@ func (f *flattener) markPasswordHash(def *entity.Def, fields schema.Object, at *
 		return
 	case !saysHashed && f.transform != nil:
 		return
-	case saysHashed, isSHA1 && migrating:
+	case saysHashed, isSHA1 && (migrating || isMarked):
 		fields["password"] = basicauth.KongMark + password
 	case isSHA1:
 		fields["password"] = basicauth.UnstatedMark + password

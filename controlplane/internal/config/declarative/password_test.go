@@ -38,7 +38,7 @@ func TestPasswordsInDocuments(t *testing.T) {
 		"in clear":              documentWithPassword("", "bp"),
 		"in clear, and said so": documentWithPassword("_transform: true\n", "bp"),
 		"hashed by Kong":        documentWithPassword("_transform: false\n", kongHashOfBob),
-		"a dump of Sluice":      documentWithPassword("_transform: false\n_plugin_configs: {_sluice: {keep_existing_ids: true}}\n", kongHashOfBob),
+		"a dump of Sluice":      documentWithPassword("_plugin_configs: {_sluice: {password_hashes: true}}\n", kongHashOfBob),
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newFixture(t)

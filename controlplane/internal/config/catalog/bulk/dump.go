@@ -20,6 +20,8 @@ import (
 type Dump struct {
 	// Stored, KeepExistingIDs and Selection are as in a Declaration.
 	Stored, KeepExistingIDs bool
+	// HasBareHashes means that the hash of a password does not name its algorithm, so that it could be a password itself.
+	HasBareHashes bool
 	Selection               Selection
 }
 
@@ -167,6 +169,7 @@ func (d *dumper) encode(p *placement) (encodedEntity, error) {
 	if d.mayHaveMistake(e) || hasNull(e.in) { // in another document, a null can be the default
 		d.result.KeepExistingIDs = true // which marks the document as a dump
 	}
+	d.result.HasBareHashes = d.result.HasBareHashes || e.hasBareHash()
 	d.keepNeededIdentity(e)
 
 	name := cmp.Or(model.UniqueValue(e.in, "name"), model.UniqueValue(e.in, e.kind.Schema.EndpointKey))
@@ -203,6 +206,10 @@ func (e *dumpedEntity) isOnlyValidAsStored() bool {
 		return false
 	}
 	return password.LooksPlain(model.UniqueValue(e.in, password.Field))
+}
+
+func (e *dumpedEntity) hasBareHash() bool {
+	return hasHashSaltedWithID(e.kind, e.in, true) && !strings.HasPrefix(model.UniqueValue(e.in, e.kind.Declared.Traits.Password.Field), "$")
 }
 
 func hasNull(v any) bool {
