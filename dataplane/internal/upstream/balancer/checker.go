@@ -164,7 +164,7 @@ func (c *healthChecker) startDueProbes(now time.Time) time.Duration {
 		if next.state.down.Load() {
 			interval = secondsToDuration(u.Entity.HealthChecks.Active.Unhealthy.Interval)
 		}
-		if interval <= 0 && next.state.failedDrained.Load() {
+		if interval <= 0 && next.state.down.Load() && next.state.isInMaintenance() {
 			interval = u.shorterInterval()
 		}
 		remaining := next.probeTime(interval).Sub(now)

@@ -2,6 +2,7 @@ package balancer_test
 
 import (
 	"context"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -50,37 +51,58 @@ func TestTargetThatBreaksWhileDrained(t *testing.T) {
 	})
 }
 
+// Whenever a target fails around a drain, it returns once it is repaired. Only then do the upstream's own criteria apply again.
 func TestTargetReturnsFromADeploy(t *testing.T) {
 	const second = "10.0.0.1:2"
-	var isBroken atomic.Bool
+	var status atomic.Int64
 	balancer.ProbeWith(t, func(_ context.Context, address string) (int, error) {
-		if address == second && isBroken.Load() {
-			return 500, nil
+		if address == second {
+			return int(status.Load()), nil
 		}
 		return 200, nil
 	}, func() {})
 
 	for _, c := range []struct {
-		interval  float64
-		successes int
-	}{{0, 0}, {0, 1}, {3600, 0}, {3600, 1}} {
-		synctest.Test(t, func(t *testing.T) {
-			e := withActiveChecks("http")
-			e.HealthChecks.Active.Healthy.Interval = 10
-			e.HealthChecks.Active.Healthy.Successes = c.successes
-			e.HealthChecks.Active.Unhealthy.Interval = c.interval
-			u := newUpstream(t, e, targets(1, 1))
-			u.setTargets(targets(1, 0))
-			isBroken.Store(true)
-			time.Sleep(5 * time.Minute)
+		interval          float64
+		successes, status int
+	}{{0, 0, 200}, {0, 0, 204}, {0, 1, 200}, {60, 0, 200}, {60, 1, 200}} {
+		for _, steps := range []string{
+			"drain break wait repair undrain",
+			"drain break wait undrain wait repair wait",
+			"drain break probe undrain wait repair wait",
+			"break wait drain repair undrain",
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				status.Store(int64(c.status))
+				e := withActiveChecks("http")
+				e.HealthChecks.Active.Healthy.Interval = 10
+				e.HealthChecks.Active.Healthy.Successes = c.successes
+				e.HealthChecks.Active.Unhealthy.Interval = c.interval
+				u := newUpstream(t, e, targets(1, 1))
+				share := func(steps string) int {
+					for step := range strings.FieldsSeq(steps) {
+						map[string]func(){
+							"drain":   func() { u.setTargets(targets(1, 0)) },
+							"undrain": func() { u.setTargets(targets(1, 1)) },
+							"break":   func() { status.Store(500) },
+							"repair":  func() { status.Store(int64(c.status)) },
+							"probe":   func() { time.Sleep(2 * time.Second) },
+							"wait":    func() { time.Sleep(5 * time.Minute) },
+						}[step]()
+					}
+					time.Sleep(time.Second)
+					return countByAddress(t, u, 40)[second]
+				}
 
-			isBroken.Store(false)
-			u.setTargets(targets(1, 1))
-			time.Sleep(time.Second)
-			if n := countByAddress(t, u, 40)[second]; n != 20 {
-				t.Errorf("%+v: the repaired target got %d of 40 requests, want 20", c, n)
-			}
-		})
+				if n := share(steps); n != 20 {
+					t.Errorf("%+v, %s: the repaired target got %d of 40 requests, want 20", c, steps, n)
+				}
+				hasCriteria := c.interval > 0 && c.successes > 0
+				if n := share("break wait repair wait"); (n > 0) != hasCriteria {
+					t.Errorf("%+v, %s: after a later failure it got %d of 40 requests", c, steps, n)
+				}
+			})
+		}
 	}
 }
 

@@ -38,9 +38,6 @@ type addressState struct {
 	active atomic.Int32
 	// down is set if health checks or a manual mark declared the address unhealthy.
 	down atomic.Bool
-	// failedDrained is set if probes took the address down while it had a weight of 0, as during a deploy. They then bring
-	// it back even if the upstream has no criteria for that.
-	failedDrained atomic.Bool
 	// ejected is when the ejection by outlier detection ends, in Unix nanoseconds, or 0.
 	// rampFrom is when the slow start began, in Unix nanoseconds, or 0.
 	ejected  atomic.Int64

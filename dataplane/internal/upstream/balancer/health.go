@@ -42,6 +42,7 @@ type healthCounters struct {
 	why, detail     string
 	// probeError is why the latest active check got no response, or "".
 	probeError string
+	drain      drainState
 }
 
 // resultCounts counts the results of one kind of check toward its thresholds.
@@ -72,10 +73,16 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 	}
 
 	healthy := status == statusPassed || slices.Contains(good.HTTPStatuses, status)
-	if o == Responded && healthy {
+	listed := status == statusNotServing || slices.Contains(bad.HTTPStatuses, status)
+	endsMaintenance := why == byChecks && !listed && h.isInMaintenanceLocked(s)
+	passes := healthy || (endsMaintenance && good.Successes == 0) // without criteria, the healthy statuses were never checked
+	if o == Responded && passes {
 		needed := good.Successes
-		if why == byChecks && s.failedDrained.Load() {
+		if endsMaintenance {
 			needed = max(needed, 1)
+		}
+		if why == byChecks && h.drain == returning && !s.down.Load() {
+			h.drain = inService
 		}
 		if needed == 0 && !countsSuccesses(u.Entity) {
 			return false
@@ -87,7 +94,6 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 		return false
 	}
 
-	listed := status == statusNotServing || slices.Contains(bad.HTTPStatuses, status)
 	if o == Responded && !listed {
 		return false
 	}
@@ -112,7 +118,6 @@ func (h *healthCounters) record(u *Upstream, s *addressState, o Outcome, status 
 		return false
 	}
 
-	s.failedDrained.Store(why == byChecks && slices.ContainsFunc(u.current.Load().drained, func(a *address) bool { return a.state == s }))
 	return h.setDownLocked(s, true, why, detail)
 }
 
@@ -132,8 +137,10 @@ func (h *healthCounters) setDownLocked(s *addressState, down bool, why, detail s
 	h.since = now
 	h.why = why
 	h.detail = detail
+	if !down && h.drain == returning {
+		h.drain = inService
+	}
 	if !down {
-		s.failedDrained.Store(false)
 		s.rampFrom.Store(now.UnixNano())
 		s.tries.endFailure()
 	}
@@ -149,7 +156,6 @@ func (h *healthCounters) applyMark(s *addressState, m *entity.TargetMark) {
 		return
 	}
 	h.marked = m.At
-	s.failedDrained.Store(false)
 	changed := h.setDownLocked(s, !m.Healthy, byOperator, "")
 	// An unhealthy mark replaces a check as the cause, so that the address stays down if that check is changed or removed.
 	if changed || !m.Healthy {

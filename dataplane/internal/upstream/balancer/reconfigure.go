@@ -66,6 +66,7 @@ func (u *Upstream) isCheckCurrent(cause string) bool {
 func (u *Upstream) configureGroup() {
 	g := u.group
 	g.limit.configure(u.Entity.Limits)
+	awaitsProbe := u.noteDrains()
 	before := g.config.Swap(u)
 	if before == nil {
 		return
@@ -75,27 +76,9 @@ func (u *Upstream) configureGroup() {
 			u.releaseVerdicts(cause)
 		}
 	}
-	awaitsProbe := u.rampUndrained(before)
 	if awaitsProbe || !sameCheck(before, u, byChecks) {
 		g.b.checker.expedite(g)
 	}
-}
-
-// rampUndrained begins the slow start of the addresses that were drained in the previous version. It reports whether one is down.
-func (u *Upstream) rampUndrained(before *Upstream) (anyIsDown bool) {
-	drained := map[*addressState]bool{}
-	for _, a := range before.current.Load().drained {
-		drained[a.state] = true
-	}
-
-	now := time.Now().UnixNano()
-	for _, a := range u.current.Load().all {
-		if drained[a.state] {
-			a.state.rampFrom.Store(now)
-			anyIsDown = anyIsDown || a.state.down.Load()
-		}
-	}
-	return anyIsDown
 }
 
 // releaseVerdicts puts the addresses that a check has taken out of rotation back in, and resets the check's counters.

@@ -136,10 +136,15 @@ func (b *Balancer) Upstream(
 // onDNSChange handles a new DNS answer for a target's name.
 func (u *Upstream) onDNSChange(*Target) {
 	u.group.invalidate()
-	if u.checks {
-		u.rebuildPickTable()
-		u.group.b.checker.register(u)
+	if !u.checks {
+		return
 	}
+
+	u.rebuildPickTable()
+	if u.group.config.Load() == u { // a deploy may give a drained target a new address
+		u.noteDrains()
+	}
+	u.group.b.checker.register(u)
 }
 
 // Drop releases a view that no plan refers to. Requests in flight may still use it.
