@@ -296,6 +296,9 @@ func TestAConditionHoldsInAnyReading(t *testing.T) {
 		"a refusal of capitals": {twoRoutes{openPlugins: []string{
 			`"name":"request-termination","config":{"status_code":400},"condition":"http.path.matches('[A-Z]')"`,
 		}}, byStatus{200: {"/abc"}, 400: {"/aBc"}}},
+		"an exception with capitals in a refusal": {twoRoutes{guards: []string{}, openPlugins: []string{
+			`"name":"request-termination","config":{"status_code":403},"condition":"http.path.startsWith('/staff') && !http.path.matches('^/staff/[A-Z]{2}$')"`,
+		}}, byStatus{200: {"/staff/DE"}, 403: {"/staff/x", "/Staff/x"}}},
 		"a path and a method": {when(`http.path.startsWith("/admin") && http.method == "GET"`), byStatus{401: {"/Admin"}}},
 		"an escaped slash": {when(`!http.path.startsWith("/pkg/@a%2Fb")`), byStatus{
 			200: {"/pkg/@a%2Fb", "/pkg/@a%2Fb/1.0"},

@@ -17,7 +17,7 @@ type Vouched struct {
 	sent []sentHeader
 }
 
-// sentHeader has the client's values of a header.
+// sentHeader has the client's values of a header in one spelling.
 type sentHeader struct {
 	name   string
 	values []string
@@ -46,7 +46,16 @@ func (v *Vouched) Find(h *pdk.Header, current *plan.Plan, route *plan.Route) {
 
 		isInherited := slices.ContainsFunc(v.inherited, func(other string) bool { return pdk.SameHeaderName(other, name) })
 		if !isInherited && !route.Chain.ReadsCredentialFrom(name) {
-			v.sent = append(v.sent, sentHeader{name, h.Values(nil, name)})
+			v.noteSpellings(h, name)
+		}
+	}
+}
+
+func (v *Vouched) noteSpellings(h *pdk.Header, name string) {
+	for _, f := range h.Fields() {
+		isNoted := func(s sentHeader) bool { return pdk.EqualFold(s.name, f.Name) }
+		if pdk.SameHeaderName(f.Name, name) && !slices.ContainsFunc(v.sent, isNoted) {
+			v.sent = append(v.sent, sentHeader{f.Name, h.Values(nil, f.Name)})
 		}
 	}
 }

@@ -20,6 +20,7 @@ type Spellings struct {
 	// NamesHEAD is set if it tells HEAD from GET, and EndsWithSlash if one of its patterns ends with "/$".
 	NamesHEAD, EndsWithSlash bool
 	// RefusesByCase is set for a termination with a pattern such as "[A-Z]", which is about the case itself.
+	// Lower would refuse what it means to leave.
 	RefusesByCase bool
 }
 
@@ -96,7 +97,7 @@ func spellingsOf(i *Instance) *Spellings {
 		copy(lower[at.start:], lowerPattern(quoted))
 	}
 
-	if string(lower) != source && !s.RefusesByCase {
+	if string(lower) != source {
 		if compiled, err := condition.Compile(string(lower)); err == nil {
 			s.Lower = compiled
 		}

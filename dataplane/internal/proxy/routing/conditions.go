@@ -114,11 +114,12 @@ func (c *conditionSearch) holdsInAnyCase(f Form, eval Evaluator) bool {
 	}
 
 	s := c.config.Spellings
-	if !s.ReadsPath || s.RefusesByCase {
+	if !s.ReadsPath {
 		return false
 	}
 	lower := c.lower(f.Path)
-	return (lower != f.Path || s.Lower != c.config.Condition) && holds(s.Lower, c.withWholeNames(f.Path, lower))
+	differs := lower != f.Path || (s.Lower != c.config.Condition && !s.RefusesByCase)
+	return differs && holds(s.Lower, c.withWholeNames(f.Path, lower))
 }
 
 // withWholeNames returns the lower case of a path, in which a path of the condition cuts no name, as "/admin" would in "/Admin-guide".
