@@ -47,6 +47,7 @@ func startFaultyUpstream(t *testing.T) (address string, attempts func(id string)
 	return up.Listener.Addr().String(), attempts
 }
 
+// addressProbes need a real_ip_header. Without one, Sluice also reads X-Forwarded-For, and nginx does not.
 func addressProbes() (list []probe) {
 	for _, from := range []string{"127.0.0.1", "127.0.0.2", "127.0.1.3"} {
 		for _, header := range []headers{
@@ -83,7 +84,8 @@ func TestProxyDirectivesMatchNginx(t *testing.T) {
 	const client = "add_header X-Client $remote_addr always;"
 	for name, b := range map[string]nginxBlocks{
 		"outer": {"http": accessList + client + `set_real_ip_from 127.0.0.0/24; add_header X-One "a; ${arg_a}b"; add_header ETag new;
-			add_header Cache-Control max-age=1; add_header X-Two $arg_none; proxy_hide_header x-internal; proxy_next_upstream error;`},
+			add_header Cache-Control max-age=1; add_header X-Two $arg_none; proxy_hide_header x-internal; proxy_next_upstream error;
+			real_ip_header X-Real-IP;`},
 		"inner replaces outer": {
 			"status": "allow all;",
 			"http":   "deny all; add_header X-One http; set_real_ip_from 127.0.0.1; proxy_hide_header X-Internal; proxy_next_upstream_tries 2;",
@@ -122,7 +124,7 @@ func TestAdminDirectivesMatchNginx(t *testing.T) {
 	up := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer up.Close()
 	b := nginxBlocks{
-		"http":   "set_real_ip_from 127.0.0.2; add_header X-Client $remote_addr always; add_header X-One $request_method; deny 127.0.1.0/24;",
+		"http":   "set_real_ip_from 127.0.0.2; real_ip_header X-Real-IP; add_header X-Client $remote_addr always; add_header X-One $request_method; deny 127.0.1.0/24;",
 		"admin":  accessList,
 		"status": "real_ip_header X-Forwarded-For; real_ip_recursive on; deny 10.1.1.1; add_header X-Two status always;",
 	}
