@@ -76,6 +76,19 @@ var syncNoise = regexp.MustCompile(strings.Join([]string{
 	`"related":\{"kind":"routes"[^}]*\}|never gets them \(route [^)]*\)`, // any of a route's duplicates
 }, "|"))
 
+// These match what this build adds to the release's output.
+var (
+	// consumerLabel is the name in a message, which may now be a custom_id.
+	consumerLabel = regexp.MustCompile(`(consumers\[\d+\]) \\"[^"]*\\"`)
+	// dumpMark is also in a dump without IDs if that has a null.
+	dumpMark = regexp.MustCompile(
+		`_plugin_configs:\s+_sluice:\s+keep_existing_ids: true\n|"_plugin_configs": ?\{\s*"_sluice": ?\{\s*"keep_existing_ids": ?true\s*\}\s*\},\s*`,
+	)
+	// errorOwner is the entity that an error is in, and errorList is new in POST /config.
+	errorOwner = regexp.MustCompile(` \(in \w+ \\"[^"]*\\"\)`)
+	errorList  = regexp.MustCompile(`"errors":\["(?:[^"\\]|\\.|",")*"\],`)
+)
+
 // syncTranscript returns what a client learns from a response.
 func syncTranscript(r *response) string {
 	warnings := r.header.Values("X-Sluice-Warning")
@@ -98,6 +111,11 @@ func (p *syncPair) compare(want, got *response, body any) {
 
 	masked := func(r *response) string {
 		text := p.defaultIDs.Replace(syncTranscript(r))
+		text = strings.ReplaceAll(text, "those groups in config.deny, with the same include_consumer_groups,", "those names in config.deny,")
+		if strings.Contains(r.request, "/config?") {
+			text = errorList.ReplaceAllString(text, "")
+		}
+		text = consumerLabel.ReplaceAllString(errorOwner.ReplaceAllString(text, ""), "$1")
 		return syncNoise.ReplaceAllString(text, "$1$2")
 	}
 	method, path, _ := strings.Cut(want.request, " ")
@@ -311,6 +329,9 @@ func (p *syncPair) compareOnOneStore() {
 	c.control.stop()
 	c.startControlFrom("")
 	for name, got := range read() {
+		if !dumpMark.MatchString(want[name]) {
+			got = dumpMark.ReplaceAllString(got, "")
+		}
 		if diff := diffOfText(want[name], got); diff != "" {
 			p.t.Errorf("%s (-release +this build):\n%.6000s", name, diff)
 		}
