@@ -22,7 +22,7 @@ type Dump struct {
 	Stored, KeepExistingIDs bool
 	// HasBareHashes means that the hash of a password does not name its algorithm, so that it could be a password itself.
 	HasBareHashes bool
-	Selection               Selection
+	Selection     Selection
 }
 
 // DumpOptions says what to dump.
