@@ -13,8 +13,14 @@ import (
 // compiledSchema is the run-time form of a schema, built on first use. It is immutable except for the
 // subschema cache.
 type compiledSchema struct {
-	base       *record
-	subschemas sync.Map // *Schema -> *record
+	base *record
+	// subschemas holds a *compiledSubschema for each name. The configuration can define a plugin anew, and then replaces its entry.
+	subschemas sync.Map
+}
+
+type compiledSubschema struct {
+	from   *Schema
+	record *record
 }
 
 // record is a compiled list of fields with its checks.
@@ -76,8 +82,9 @@ func (s *Schema) compileOnce() *compiledSchema {
 // withSubschema returns the compiled record of schema s, with the fields and checks of its subschema
 // sub applied.
 func (c *compiledSchema) withSubschema(s, sub *Schema) *record {
-	if r, ok := c.subschemas.Load(sub); ok {
-		return r.(*record)
+	entry, _ := c.subschemas.Load(sub.Name)
+	if cached, ok := entry.(*compiledSubschema); ok && cached.from == sub {
+		return cached.record
 	}
 
 	fields := make([]Field, len(s.Fields))
@@ -96,8 +103,9 @@ func (c *compiledSchema) withSubschema(s, sub *Schema) *record {
 
 	checks := append(append([]EntityCheck(nil), s.Checks...), sub.Checks...)
 	shorthands := append(append([]Shorthand(nil), s.Shorthands...), sub.Shorthands...)
-	r, _ := c.subschemas.LoadOrStore(sub, compileRecord(s.Name+"."+sub.Name, fields, checks, shorthands))
-	return r.(*record)
+	r := compileRecord(s.Name+"."+sub.Name, fields, checks, shorthands)
+	c.subschemas.Store(sub.Name, &compiledSubschema{sub, r})
+	return r
 }
 
 // overlayField returns base with each attribute replaced by that of override, where the latter is not

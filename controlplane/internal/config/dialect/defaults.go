@@ -70,7 +70,11 @@ func NonDefault(s *schema.Schema, stored schema.Object) map[string]any {
 func eachChanged(s *schema.Schema, stored schema.Object, fn func(path string, value any, defaults []any)) {
 	paths := map[string][]any{}
 	maps.Copy(paths, changedDefaults()[s.Name])
-	maps.Copy(paths, changedDefaults()[schema.GetString(stored, s.SubschemaKey)])
+	if s.Subschema != nil {
+		if sub, known := s.Subschema(schema.GetString(stored, s.SubschemaKey)); known {
+			maps.Copy(paths, changedDefaults()[sub.Name]) // for a clone, that of its original
+		}
+	}
 	for path, defaults := range paths {
 		f, value := find(s.FieldsOf(stored), stored, path)
 		if f == nil {

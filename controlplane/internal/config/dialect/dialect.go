@@ -28,7 +28,8 @@ type Dialect struct {
 	// has reports whether the version has the Extra field at a path.
 	has func(path string) bool
 
-	derived sync.Map // derivation -> *schema.Schema
+	// derived holds a *derivedSchema for each name and direction. The configuration can define a plugin anew, which replaces its entry.
+	derived sync.Map
 }
 
 // derivation identifies a derived schema.
@@ -87,12 +88,23 @@ func (d *Dialect) derive(how derivation) *schema.Schema {
 	if d == nil || how.from == nil {
 		return how.from
 	}
-	cached, found := d.derived.Load(how)
-	if !found {
-		cached, _ = d.derived.LoadOrStore(how, d.build(how))
+
+	key := derivedKey{how.from.Name, how.from.PrimaryKey != nil, how.input, how.output}
+	entry, _ := d.derived.Load(key)
+	cached, _ := entry.(*derivedSchema)
+	if cached == nil || cached.from != how.from {
+		cached = &derivedSchema{how.from, d.build(how)}
+		d.derived.Store(key, cached)
 	}
-	return cached.(*schema.Schema)
+	return cached.to
 }
+
+type derivedKey struct {
+	name                  string
+	isKind, input, output bool
+}
+
+type derivedSchema struct{ from, to *schema.Schema }
 
 func (d *Dialect) build(how derivation) *schema.Schema {
 	s := uncompiledCopy(how.from)
