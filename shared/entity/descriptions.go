@@ -44,6 +44,19 @@ var consumersDescriptions = schema.Descriptions{
 	"custom_id": "Unique ID of the consumer in your own system.",
 }
 
+var customPluginsDescriptions = schema.Descriptions{
+	"name":    "Name by which plugin configs select the plugin.",
+	"schema":  "Lua code of schema.lua.",
+	"handler": "Lua code of handler.lua.",
+	"role":    "The handler's SLUICE_ROLE, which the control plane fills in.",
+}
+
+var clonedPluginsDescriptions = schema.Descriptions{
+	"name":     "Name by which plugin configs select the clone.",
+	"ref":      "Bundled plugin to clone. It cannot change while the clone has configs.",
+	"priority": "Position among the plugins; a higher one runs earlier. Defaults to the position of the original.",
+}
+
 var consumerGroupsDescriptions = schema.Descriptions{
 	"name": "Unique name of the group.",
 }

@@ -26,6 +26,8 @@ type Options struct {
 	// ExpressionRegexSize measures the regular expressions in a route's expression or a plugin's
 	// condition; nil sets no limit on them.
 	ExpressionRegexSize func(expression string) int
+	// CheckDefinition judges the entities that define plugins. It may be nil.
+	CheckDefinition DefinitionCheck
 	// Filters describes the WebAssembly filters that filter_chains may use.
 	Filters FilterRules
 	// Extra lists additional kinds, such as the credentials that plugins define.
@@ -34,15 +36,15 @@ type Options struct {
 
 // Kinds is the list of all kinds of entities. It is immutable.
 type Kinds struct {
+	o       Options
 	all     []*Def
 	byKind  map[string]*Def
 	byAdmin map[string]*Def
-	slots   partialSlots
 }
 
 // NewKinds returns the list of kinds. It panics if two kinds share a name or a schema is malformed.
 func NewKinds(o Options) *Kinds {
-	k := &Kinds{slots: o.PartialSlots, byKind: map[string]*Def{}, byAdmin: map[string]*Def{}}
+	k := &Kinds{o: o, byKind: map[string]*Def{}, byAdmin: map[string]*Def{}}
 	for _, d := range All(o) {
 		if k.byKind[d.Kind()] != nil {
 			panic("duplicate entity type " + d.Kind())
@@ -68,7 +70,7 @@ func NewKinds(o Options) *Kinds {
 // WithDisabled returns a copy of k with the kinds in defs added, unless k already has their names. The added kinds get
 // no Admin API collections. The result describes a store that may hold the entities of disabled plugins.
 func (k *Kinds) WithDisabled(defs []*Def) *Kinds {
-	out := &Kinds{all: slices.Clone(k.all), byKind: maps.Clone(k.byKind), byAdmin: k.byAdmin, slots: k.slots}
+	out := &Kinds{o: k.o, all: slices.Clone(k.all), byKind: maps.Clone(k.byKind), byAdmin: k.byAdmin}
 	for _, d := range defs {
 		if out.byKind[d.Kind()] == nil {
 			d.Schema.Compile()
@@ -79,13 +81,30 @@ func (k *Kinds) WithDisabled(defs []*Def) *Kinds {
 	return out
 }
 
+// WithPlugins returns a copy of k that looks up the schemas of plugins with another function, such as that of one revision.
+func (k *Kinds) WithPlugins(lookup func(name string) (*schema.Schema, bool)) *Kinds {
+	out := &Kinds{o: k.o, all: slices.Clone(k.all), byKind: maps.Clone(k.byKind), byAdmin: maps.Clone(k.byAdmin)}
+	out.o.Plugins = lookup
+
+	old := k.byKind["plugins"]
+	d := newPluginsDef(out.o)
+	d.Schema.SubschemaError = old.Schema.SubschemaError
+	d.Schema.SubschemaErrors = old.Schema.SubschemaErrors
+	d.Schema.SubschemaHint = old.Schema.SubschemaHint
+
+	out.all[slices.Index(out.all, old)] = d
+	out.byKind[d.Kind()] = d
+	out.byAdmin[d.Schema.Collection()] = d
+	return out
+}
+
 // All returns the kinds in dependency order: referenced kinds come first.
 func All(o Options) []*Def {
 	defs := []*Def{
 		Workspaces, CACertificates, Certificates, SNIs, Listeners, KeySets, Keys, Vaults,
 		Services, newRoutesDef(o), RouteBackends, RouteMirrors,
-		Upstreams, Targets, TargetMarks, Consumers, ConsumerGroups, GroupMembers, newPartialsDef(o), newPluginsDef(o),
-		FilterChains(o.Filters),
+		Upstreams, Targets, TargetMarks, Consumers, ConsumerGroups, GroupMembers,
+		newCustomPluginsDef(o.CheckDefinition), newClonedPluginsDef(o.CheckDefinition), newPartialsDef(o), newPluginsDef(o), FilterChains(o.Filters),
 	}
 	defs = append(defs, o.Extra...)
 	return append(defs, WorkspaceNames, Tags, Parameters, ClusteringDataPlanes)
@@ -112,7 +131,7 @@ func newRoutesDef(o Options) *Def {
 
 func newPluginsDef(o Options) *Def {
 	d := Plugins(o.Plugins, o.Expression)
-	d.Schema.Present = partialSlots(o.PartialSlots).withoutPartialElements
+	d.Schema.Present = partialSlots(o.slotOf).withoutPartialElements
 	d.Schema.PresentOn = "partials"
 	d.Schema.Field("condition").RegexSize = o.ExpressionRegexSize
 	if o.ConditionHints != nil {

@@ -45,14 +45,22 @@ type PartialSlot struct {
 	Path string
 }
 
-// partialSlots holds the slots by plugin name.
-type partialSlots map[string]PartialSlot
+// partialSlots finds the slot of a plugin by its name.
+type partialSlots func(plugin string) (PartialSlot, bool)
 
-// PartialSlot returns the slot of a plugin, and whether the plugin supports partials.
-func (k *Kinds) PartialSlot(plugin string) (PartialSlot, bool) {
-	slot, ok := k.slots[plugin]
+// slotOf is a partialSlots. A clone has the schema of its original, and so its slot.
+func (o Options) slotOf(plugin string) (PartialSlot, bool) {
+	if o.Plugins != nil {
+		if s, known := o.Plugins(plugin); known {
+			plugin = s.Name
+		}
+	}
+	slot, ok := o.PartialSlots[plugin]
 	return slot, ok
 }
+
+// PartialSlot returns the slot of a plugin, and whether the plugin supports partials.
+func (k *Kinds) PartialSlot(plugin string) (PartialSlot, bool) { return k.o.slotOf(plugin) }
 
 func (s PartialSlot) isList() bool { return strings.HasSuffix(s.Path, "[]") }
 
@@ -116,7 +124,7 @@ func newPartialsDef(o Options) *Def {
 	}
 }
 
-func partialTypes(lookup func(name string) (*schema.Schema, bool), slots partialSlots) map[string]*schema.Schema {
+func partialTypes(lookup func(name string) (*schema.Schema, bool), slots map[string]PartialSlot) map[string]*schema.Schema {
 	types := map[string]*schema.Schema{}
 	add := func(name string, config schema.Field) {
 		config.Check = withSizeLimit(config.Check)

@@ -55,7 +55,7 @@ func (k *Kinds) LinkPartials(in schema.Object, op schema.Op, stored schema.Objec
 		return linked, base, nil
 	}
 
-	slot, ok := k.slots[name]
+	slot, ok := k.PartialSlot(name)
 	if !known || !ok || slot.recordField(plugin) == nil {
 		return nil, nil, schema.Violate("partials", "plugin '"+name+"' does not take partials")
 	}
@@ -221,8 +221,8 @@ func (k *Kinds) appendConfigs(s PartialSlot, in, kept schema.Object, configs []s
 // withoutPartials returns a copy of a stored plugin without the values that were copied from its
 // partials.
 func (k *Kinds) withoutPartials(stored schema.Object) schema.Object {
-	out := schema.Clone(k.slots.withoutPartialElements(stored))
-	if slot, ok := k.slots[schema.GetString(stored, "name")]; ok && !slot.isList() {
+	out := schema.Clone(partialSlots(k.PartialSlot).withoutPartialElements(stored))
+	if slot, ok := k.PartialSlot(schema.GetString(stored, "name")); ok && !slot.isList() {
 		fields := &schema.Field{Fields: k.partialFields(slot)}
 		maps.DeleteFunc(recordAt(out, slot.pathParts()), func(name string, _ any) bool { return findMemberField(fields, name) != nil })
 	}
@@ -232,7 +232,7 @@ func (k *Kinds) withoutPartials(stored schema.Object) schema.Object {
 // withoutPartialElements returns a stored plugin without the list elements that come from partials.
 // Responses omit these, because a client would write them back as the plugin's own.
 func (s partialSlots) withoutPartialElements(stored schema.Object) schema.Object {
-	slot := s[schema.GetString(stored, "name")]
+	slot, _ := s(schema.GetString(stored, "name"))
 	if !slot.isList() {
 		return stored
 	}

@@ -1,5 +1,9 @@
 package pdk
 
+import (
+	"slices"
+)
+
 // Role declares what a plugin does for a route. It decides what happens to the route's requests when a
 // node cannot build one of the plugin's configs and has no earlier version of it.
 type Role uint8
@@ -19,3 +23,16 @@ const (
 	// without it.
 	RoleOptional
 )
+
+var roleNames = []string{"", "authentication", "authorization", "policy", "optional"}
+
+// Name returns the role as Lua plugins and plugin servers declare it, or "" for RoleUndeclared.
+// For bundled plugins.
+func (r Role) Name() string { return roleNames[r] }
+
+// RoleNamed returns the declared role that has a name, or RoleUndeclared and false.
+// For bundled plugins.
+func RoleNamed(name string) (Role, bool) {
+	i := max(slices.Index(roleNames, name), 0)
+	return Role(i), i > 0
+}

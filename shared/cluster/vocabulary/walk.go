@@ -24,8 +24,13 @@ func (w Walker) Walk(s *schema.Schema, o schema.Object) {
 	if name == "" || s.Subschema == nil {
 		return
 	}
+
+	sub, found := s.Subschema(name)
+	if found {
+		name = sub.Name // the config of a clone has the terms of its original
+	}
 	w.Visit(s.Name+":"+name, true)
-	if sub, found := s.Subschema(name); found {
+	if found {
 		w.record(s.Name+":"+name, sub.Fields, o, true)
 	}
 }
