@@ -74,3 +74,11 @@ func (NoControl) Write(context.Context, ...pdk.EntityWrite) error {
 func (NoControl) Lease(context.Context, []pdk.LeaseRequest, []pdk.LeaseGrant) error {
 	return pdk.ErrControlPlaneUnreachable
 }
+
+// CloneName returns the name of the clone that a config belongs to, or "" for a config of any other plugin.
+func CloneName(env pdk.Env) string {
+	if e, ok := env.(interface{ CloneName() string }); ok {
+		return e.CloneName()
+	}
+	return ""
+}

@@ -16,7 +16,7 @@ func (m *VM) openGlobals() {
 	globals := l.G.Global
 	l.SetFuncs(globals, map[string]glua.LGFunction{
 		"assert": assert, "error": luaError, "pcall": pcall, "xpcall": xpcall, "select": luaSelect, "unpack": unpack, "next": luaNext,
-		"tonumber": toNumber, "print": luaPrint, "require": require, "load": luaLoad, "loadstring": luaLoad, "rawlen": rawLen,
+		"tonumber": toNumber, "print": luaPrint, "require": RequireIfAllowed, "load": luaLoad, "loadstring": luaLoad, "rawlen": rawLen,
 		"setmetatable": setMetatable, "getfenv": getEnvironment(globals), "setfenv": setEnvironment,
 		"getmetatable": func(l *glua.LState) int { return pushValues(l, l.GetMetatable(l.CheckAny(1))) },
 		"tostring":     func(l *glua.LState) int { return pushValues(l, toStringValue(l, l.CheckAny(1))) },

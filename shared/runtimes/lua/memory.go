@@ -84,6 +84,9 @@ func (m *VM) visitState(w *heapWalker) {
 
 	for _, f := range m.loaded {
 		w.add(f.fn)
+		if f.module != nil {
+			w.add(f.module)
+		}
 	}
 
 	for _, v := range m.modules {

@@ -17,6 +17,8 @@ type Program struct {
 	proto  *glua.FunctionProto
 	closed atomic.Bool
 	pool   *Pool
+	// require replaces the sandbox's function of that name. It may be nil.
+	require glua.LGFunction
 }
 
 // Check returns a *SyntaxError if source does not compile.
@@ -77,6 +79,31 @@ func (p *Pool) Compile(source string) (*Program, error) {
 	return &Program{proto: proto, pool: p}, nil
 }
 
+// CompileModule is Compile for a file with a require function of its own. Errors name the file. See Module.
+func (p *Pool) CompileModule(file, source string, require glua.LGFunction) (*Program, error) {
+	if p.sandbox.Mode == Off {
+		return nil, ErrDisabled
+	}
+	proto, err := compileNamed(file, withoutPreamble(source))
+	if err != nil {
+		return nil, err
+	}
+	return &Program{proto: proto, pool: p, require: require}, nil
+}
+
+// Module returns the result of a program, which runs once on each VM. It raises a Lua error on failure.
+func Module(l *glua.LState, p *Program) glua.LValue {
+	r := RunOf(l)
+	loaded := r.m.loadProgram(p)
+	if loaded.module == nil {
+		l.Push(loaded.fn)
+		r.Exclusively(func() { l.Call(0, 1) })
+		loaded.module = l.Get(-1)
+		l.Pop(1)
+	}
+	return loaded.module
+}
+
 // Close lets the VMs drop the program and the data that it retains.
 func (p *Program) Close() {
 	if !p.closed.Swap(true) {
@@ -88,6 +115,8 @@ func (p *Program) Close() {
 type loadedProgram struct {
 	fn      *glua.LFunction
 	started bool
+	// module is the result of Module, or nil.
+	module glua.LValue
 }
 
 func (m *VM) loadProgram(p *Program) *loadedProgram {
@@ -95,6 +124,9 @@ func (m *VM) loadProgram(p *Program) *loadedProgram {
 	if !ok {
 		fn := m.main.NewFunctionFromProto(p.proto)
 		fn.Env = m.environment()
+		if p.require != nil {
+			fn.Env.RawSetString("require", m.main.NewFunction(p.require))
+		}
 		l = &loadedProgram{fn: fn}
 		m.loaded[p] = l
 		m.allocated += tableBytes*2 + closureBytes

@@ -8,22 +8,22 @@ import (
 	glua "github.com/yuin/gopher-lua"
 )
 
-// require implements require for sandboxed code. Installed plugins use Require.
-func require(l *glua.LState) int {
+// RequireIfAllowed implements require for sandboxed code. Installed plugins use Require.
+func RequireIfAllowed(l *glua.LState) int {
 	name := checkString(l, 1)
-	if !RunOf(l).m.pool.sandbox.allowsRequire(name) {
+	if !RunOf(l).m.pool.sandbox.AllowsRequire(name) {
 		l.Error(glua.LString(fmt.Sprintf("require '%s' not allowed within sandbox", name)), 0)
 	}
 	if strings.HasPrefix(name, "sluice.") {
 		l.RaiseError("module '%s' is internal", name)
 	}
-	return requireSandboxCopy(l)
+	return RequireInSandbox(l)
 }
 
-// requireSandboxCopy loads a separate instance of a bundled module and its dependencies for the
+// RequireInSandbox loads a separate instance of a bundled module and its dependencies for the
 // sandbox, so that sandboxed code cannot modify the instance that installed plugins use. Modules loaded
 // from files are shared.
-func requireSandboxCopy(l *glua.LState) int {
+func RequireInSandbox(l *glua.LState) int {
 	m := RunOf(l).m
 	name := checkString(l, 1)
 	if v, ok := m.modules[name]; ok {
@@ -58,7 +58,7 @@ func (m *VM) openBundled(l *glua.LState, name string) {
 	env.RawSetString("_G", env)
 	env.RawSetString("kong", l.GetGlobal("kong"))
 	env.RawSetString("ngx", l.GetGlobal("ngx"))
-	env.RawSetString("require", l.NewFunction(requireSandboxCopy))
+	env.RawSetString("require", l.NewFunction(RequireInSandbox))
 	meta.RawSetString("__index", m.installedGlobals)
 	env.Metatable = meta
 	l.Push(&glua.LFunction{Proto: proto, Env: env})

@@ -44,7 +44,8 @@ type Sandbox struct {
 	Environment []string
 }
 
-func (s *Sandbox) allowsRequire(module string) bool {
+// AllowsRequire reports whether sandboxed code may require a module.
+func (s *Sandbox) AllowsRequire(module string) bool {
 	return s.Mode == On || slices.Contains(s.Requires, module)
 }
 

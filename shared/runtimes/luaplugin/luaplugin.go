@@ -1,4 +1,4 @@
-// Package luaplugin turns Kong plugins that are installed as Lua files into pdk.Plugin values: it
+// Package luaplugin turns Kong plugins in Lua, installed as files or uploaded with the configuration, into pdk.Plugin values: it
 // finds them, reports the modules that cannot run, and reads schema.lua and daos.lua. Their phases
 // run in shared/runtimes/lua/kit. It refuses plugins that need LuaJIT's FFI or C modules.
 package luaplugin
@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,7 +17,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/runtimes/lua"
 	"github.com/sluice-gateway/sluice/shared/runtimes/lua/kit"
-	"github.com/sluice-gateway/sluice/shared/runtimes/ops"
 )
 
 // Installed reports whether a plugin's handler.lua is on the path of o.
@@ -83,28 +81,13 @@ type pluginLoader struct {
 	name    string
 }
 
-func (s *pluginLoader) load() (p *pdk.Plugin, err error) {
-	p = &pdk.Plugin{Name: s.name}
-	var phases []ops.Phase
-	var definition, daos, role any
+func (s *pluginLoader) load() (_ *pdk.Plugin, err error) {
+	var handler handlerModule
+	var definition, daos any
 	s.vm, err = kit.Inspect(s.pool, nil, s.name, func(l *glua.LState) {
-		handler := s.require(l, "handler")
-		priority, ok := l.GetField(handler, "PRIORITY").(glua.LNumber)
-		if !ok {
-			l.Error(glua.LString("handler.lua: PRIORITY must be a number"), 0)
-		}
-		priority = max(min(priority, math.MaxInt32), math.MinInt32) // math.huge would overflow
-		p.Priority = int(priority)
-		p.Version = glua.LVAsString(l.GetField(handler, "VERSION"))
-
-		for phase := ops.Phase(1); phase != 0; phase <<= 1 {
-			if glua.LVAsBool(l.GetField(handler, phase.String())) {
-				phases = append(phases, phase)
-			}
-		}
+		handler = readHandler(l, s.require(l, "handler"))
 
 		convert := converter{s.run}
-		role = convert.fromLua(l, l.GetField(handler, "SLUICE_ROLE"), 0)
 		definition = convert.fromLua(l, s.requireSchema(l), 0)
 		if definitions := s.requireDAOs(l); definitions != glua.LNil {
 			checkCustomDAOs(l, definitions)
@@ -115,24 +98,19 @@ func (s *pluginLoader) load() (p *pdk.Plugin, err error) {
 		return nil, err
 	}
 
-	if p.Role, err = ops.ParseRole(role); err != nil {
-		return nil, fmt.Errorf("handler.lua: SLUICE_ROLE: %w", err)
-	}
-	if p.Schema, err = readSchema(s.name, definition); err != nil {
+	pluginSchema, err := readSchema(s.name, definition)
+	if err != nil {
 		return nil, fmt.Errorf("schema.lua: %w", err)
 	}
+	name := s.name
+	p := handler.plugin(pluginSchema, s.source(), func(env pdk.Env, config json.RawMessage) (*kit.Handler, error) {
+		return kit.NewHandler(env, name, config), nil
+	})
 	if p.Entities, err = readDAOs(daos); err != nil {
 		return nil, fmt.Errorf("daos.lua: %w", err)
 	}
 
-	p.Metrics = func(node pdk.Node, b []byte) []byte { return kit.AppendMetrics(kit.PoolOf(node), s.name, b) }
-	hasFilters := slices.Contains(phases, ops.HeaderFilter) || slices.Contains(phases, ops.BodyFilter)
-	skipsCacheHits := hasFilters && kit.SkipsCacheHits(p.Priority, s.source())
-	p.Build = func(env pdk.Env, config json.RawMessage) (pdk.Phases, error) {
-		built, err := buildPhases(env, s.name, phases, config)
-		built.SkipsCacheHits = skipsCacheHits
-		return built, err
-	}
+	p.Metrics = func(node pdk.Node, b []byte) []byte { return kit.AppendMetrics(kit.PoolOf(node), name, b) }
 	return p, nil
 }
 
@@ -153,11 +131,7 @@ func (s *pluginLoader) run(fn func(l *glua.LState)) error {
 }
 
 func (s *pluginLoader) require(l *glua.LState, file string) glua.LValue {
-	module := lua.Require(l, kit.PluginModule(s.name, file))
-	if module.Type() != glua.LTTable {
-		l.Error(glua.LString(file+".lua must return a table"), 0)
-	}
-	return module
+	return asTable(l, lua.Require(l, kit.PluginModule(s.name, file)), file)
 }
 
 // requireDAOs returns the table of daos.lua, or nil if the plugin has none.
@@ -171,44 +145,6 @@ func (s *pluginLoader) requireDAOs(l *glua.LState) glua.LValue {
 		l.Error(glua.LString("daos.lua must return a table"), 0)
 	}
 	return definitions
-}
-
-func buildPhases(env pdk.Env, name string, phases []ops.Phase, config []byte) (p pdk.Phases, err error) {
-	if env.Validating() {
-		return p, nil // the schema has already validated the config
-	}
-	if config, err = ops.PluginConfig(env, config); err != nil {
-		return p, err
-	}
-
-	h := kit.NewHandler(env, name, config)
-	var log func(x *pdk.Exchange) error
-	for phase, into := range map[ops.Phase]*func(x *pdk.Exchange) error{
-		ops.Certificate: &p.Certificate, ops.Rewrite: &p.Rewrite, ops.Access: &p.Access, ops.Preread: &p.Preread,
-		ops.Response: &p.Response, ops.HeaderFilter: &p.HeaderFilter, ops.Log: &log,
-	} {
-		if slices.Contains(phases, phase) {
-			*into = h.Phase(phase)
-		}
-	}
-
-	if slices.Contains(phases, ops.BodyFilter) {
-		slot := env.Slot()
-		p.BodyFilter = func(x *pdk.Exchange, piece []byte, last bool) ([]byte, error) {
-			return h.Filter(x, kit.CollectedIn(x, slot), piece, last)
-		}
-	}
-
-	if log != nil {
-		p.Log = func(x *pdk.Exchange) {
-			if err := log(x); err != nil {
-				env.Logger().Error("plugin failed", "phase", "log", "plugin_id", env.PluginID(), "error", err)
-			}
-		}
-	}
-
-	ops.BufferForResponse(&p)
-	return p, nil
 }
 
 // requireSchema loads schema.lua, and converts it if it has the format of Kong 0.x.

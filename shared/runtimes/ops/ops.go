@@ -7,25 +7,29 @@
 package ops
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/runtimes/hostenv"
 )
 
 // Scope is the plugin config that an operation runs for.
 type Scope struct {
 	// Plugin is the plugin's name, and ID is the ID of the config.
 	Plugin, ID string
+	// IsUploaded is set for a plugin of custom_plugins.
+	IsUploaded bool
 
 	env pdk.Env // nil outside a config
 }
 
 // ScopeOf returns the scope of the config that env belongs to.
 func ScopeOf(env pdk.Env, plugin string) *Scope {
-	return &Scope{Plugin: plugin, ID: env.PluginID(), env: env}
+	return &Scope{Plugin: cmp.Or(hostenv.CloneName(env), plugin), ID: env.PluginID(), env: env}
 }
 
 // Redact returns the text of err without the secrets of the config.

@@ -71,6 +71,7 @@ func (c call) subscriptionArgs() (list []subscription) {
 }
 
 func registerEventHandler(c call) int {
+	c.refuseIfUploaded("event handlers")
 	w := workerOf(lua.RunOf(c.LState))
 	if len(w.subscriptions) >= maxSubscriptions {
 		c.errorf("too many event handlers: the limit is %d", maxSubscriptions)

@@ -16,11 +16,15 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// Handler runs the handler.lua of an installed plugin with one config. It is safe for concurrent use.
+// Handler runs the handler.lua of an installed or uploaded plugin with one config. It is safe for concurrent use.
 type Handler struct {
 	kit    *kit
 	scope  *ops.Scope
 	config []byte
+	// schema may be nil.
+	schema *schema.Schema
+	// module returns the table of handler.lua on a VM.
+	module func(l *glua.LState) glua.LValue
 	// sequence numbers the handlers of a node. It is conf.__seq__.
 	sequence int
 	// bindings are indexed by the ID of the VM.
@@ -37,22 +41,36 @@ type binding struct {
 	config *glua.LTable
 }
 
-// NewHandler returns the handler for one plugin config, which is a JSON object.
+// NewHandler returns the handler for one config of an installed plugin. The config is a JSON object.
 func NewHandler(env pdk.Env, plugin string, config []byte) *Handler {
-	h := &Handler{
+	h := newHandler(env, plugin, config, func(l *glua.LState) glua.LValue { return lua.Require(l, PluginModule(plugin, "handler")) })
+	if lookup := h.kit.o.Schema; lookup != nil {
+		h.schema, _ = lookup(plugin)
+	}
+	h.kit.handlers.controls.Store(plugin, env.Control())
+	h.untilRemoved(env, func() {})
+	return h
+}
+
+func newHandler(env pdk.Env, plugin string, config []byte, module func(l *glua.LState) glua.LValue) *Handler {
+	return &Handler{
 		kit:      kitOf(PoolOf(env)),
 		scope:    ops.ScopeOf(env, plugin),
 		config:   config,
+		module:   module,
 		bindings: make([]atomic.Pointer[binding], PoolOf(env).Size()),
 	}
+}
+
+// untilRemoved lists the handler as long as its config exists, and then calls release.
+func (h *Handler) untilRemoved(env pdk.Env, release func()) {
 	h.kit.handlers.add(h)
-	h.kit.handlers.controls.Store(plugin, env.Control())
 	env.Go(func(ctx context.Context) {
 		<-ctx.Done()
 		h.kit.handlers.remove(h)
 		h.forgetConfigs()
+		release()
 	})
-	return h
 }
 
 // forgetConfigs lets the VMs collect the config tables, and so the entries of weak tables that they key.
@@ -85,15 +103,13 @@ func (h *Handler) bindToVM(l *glua.LState) *binding {
 	if !ok {
 		l.RaiseError("decode config: expected an object: %v", err)
 	}
-	if lookup := h.kit.o.Schema; lookup != nil {
-		if s, ok := lookup(h.scope.Plugin); ok {
-			indexSets(l, s.Field("config"), config)
-		}
+	if h.schema != nil {
+		indexSets(l, h.schema.Field("config"), config)
 	}
 
 	l.SetField(config, "__key__", glua.LString("plugins:"+h.scope.Plugin+":"+h.scope.ID))
 	l.SetField(config, "__seq__", glua.LNumber(h.sequence))
-	b := &binding{m, lua.Require(l, PluginModule(h.scope.Plugin, "handler")), config}
+	b := &binding{m, h.module(l), config}
 	h.bindings[m.ID].Store(b)
 	if !h.removed.Load() {
 		m.Keep(config)
@@ -130,7 +146,7 @@ func indexSets(l *glua.LState, f *schema.Field, v glua.LValue) {
 func (h *Handler) Phase(phase ops.Phase) func(x *pdk.Exchange) error {
 	name := phase.String()
 	return func(x *pdk.Exchange) error {
-		return h.kit.runPhase(x, true, func(s *session, r *lua.Run) error {
+		return h.kit.runPhase(x, !h.scope.IsUploaded, func(s *session, r *lua.Run) error {
 			if err := h.call(s, r, phase, name); err != nil {
 				return err
 			}
@@ -155,7 +171,7 @@ func (h *Handler) call(s *session, r *lua.Run, phase ops.Phase, name string) (er
 	h.kit.startWorker(r)
 	s.phase = phase
 	s.plugin = h.scope
-	s.installed = true
+	s.installed = !h.scope.IsUploaded
 	defer func() { s.installed = false }()
 	b := h.existingBinding(r.Machine())
 	if b == nil {

@@ -90,6 +90,7 @@ type timer struct {
 }
 
 func (c call) startTimer(repeat bool) int {
+	c.refuseIfUploaded("timers")
 	r := lua.RunOf(c.LState)
 	k := c.k
 
