@@ -3,12 +3,19 @@ package plugins
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/internal/headerwatch"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
+	"github.com/sluice-gateway/sluice/shared/runtimes/lua"
+	"github.com/sluice-gateway/sluice/shared/runtimes/luaplugin"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // guardCustomPlugins wraps the custom plugins of a new registry, and the bundled plugins that a custom one may replace,
@@ -25,11 +32,8 @@ func (r *Registry) guardCustomPlugins(log hclog.Logger) {
 		if custom && bundled != nil {
 			log.Info("a custom plugin replaces the bundled one", "plugin", p.Name)
 		}
-		if custom && p.Role == pdk.RoleAuthentication {
-			p = requiringCaller(p)
-		}
 		if custom {
-			p = watchingHeaders(p)
+			p = guardingCustom(p)
 		}
 
 		if bundled != nil {
@@ -39,6 +43,30 @@ func (r *Registry) guardCustomPlugins(log hclog.Logger) {
 	}
 
 	r.Set = r.Select(guarded)
+}
+
+// guardingCustom returns a copy of p with the checks that all custom code gets.
+func guardingCustom(p *pdk.Plugin) *pdk.Plugin {
+	if p.Role == pdk.RoleAuthentication {
+		p = requiringCaller(p)
+	}
+	return watchingHeaders(p)
+}
+
+// LoadUploaded returns the plugin of an entity of custom_plugins; see pluginset.NewDefiner.
+func (r *Registry) LoadUploaded(e *entity.CustomPlugin) (*pdk.Plugin, error) {
+	if r.refusesUploads {
+		return nil, schema.Violate("handler", "the setting custom_plugin_streaming_enabled is off")
+	}
+
+	p, err := luaplugin.LoadUploaded(r.lua.Sandbox, e)
+	if errors.Is(err, lua.ErrTime) {
+		return nil, fmt.Errorf("%w; %w", err, pluginset.ErrTryAgain)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return guardingCustom(p), nil
 }
 
 // watchingHeaders returns a copy of p that records which request headers it sets, so that the AI proxies can forward

@@ -67,6 +67,7 @@ func load(ctx context.Context, compiled *Registry, s *settings.Settings, servers
 	}
 	o.Schema = r.Schema
 	r.lua = o
+	r.refusesUploads = !s.Bool("custom_plugin_streaming_enabled")
 	return r, nil
 }
 

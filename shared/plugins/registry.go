@@ -18,6 +18,8 @@ type Registry struct {
 
 	lua     kit.Options
 	missing []string
+	// refusesUploads is set if custom_plugin_streaming_enabled is off.
+	refusesUploads bool
 }
 
 // NewRegistry returns a registry of the given plugins. It panics on programming errors: two plugins
@@ -25,6 +27,13 @@ type Registry struct {
 // schema. A custom plugin replaces a bundled one whose name is not reserved; see IsReserved.
 func NewRegistry(list []*pdk.Plugin) *Registry {
 	return &Registry{Set: Bundled().Select(compile(list))}
+}
+
+// Following returns a copy of r that also has the plugins that a configuration defines; see pluginset.Set.Following.
+func (r *Registry) Following(current func() *pluginset.Defined) *Registry {
+	following := *r
+	following.Set = r.Set.Following(current)
+	return &following
 }
 
 // compile checks plugins as NewRegistry describes, compiles their schemas, and returns those that are not replaced.

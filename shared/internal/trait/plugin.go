@@ -25,6 +25,11 @@ type Plugin struct {
 	// ChangesOnlyByLua means that the plugin changes the request only through the Lua code in its config.
 	ChangesOnlyByLua bool
 
+	// Cloneable means that cloned_plugins can give the plugin a second name, because two of its configs can run on one request.
+	Cloneable bool
+	// CloneOf is the name of a clone's original. Plugins leave it empty.
+	CloneOf string
+
 	// Credentials, if not nil, returns the names under which a config reads or sends credentials.
 	Credentials func(config json.RawMessage) Credentials
 

@@ -23,6 +23,8 @@ var Plugin = &pdk.Plugin{
 	Build:       pdk.Build(build),
 	Entities:    []*entity.Def{Groups},
 	Traits: trait.Plugin{
+		Cloneable: true,
+
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
 		ChecksCaller: true,

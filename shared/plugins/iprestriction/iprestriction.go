@@ -24,6 +24,8 @@ var Plugin = &pdk.Plugin{
 	Schema:      pluginSchema,
 	Build:       pdk.Build(build),
 	Traits: trait.Plugin{
+		Cloneable: true,
+
 		SendsSecrets:    trait.Nowhere,
 		SecretAccess:    trait.Blind,
 		ChecksAddress:   func(json.RawMessage) bool { return true },

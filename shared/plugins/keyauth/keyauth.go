@@ -32,6 +32,8 @@ var Plugin = &pdk.Plugin{
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},
 	Traits: trait.Plugin{
+		Cloneable: true,
+
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,
 		Credentials:  secretNames,

@@ -32,6 +32,8 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Traits: trait.Plugin{
+		Cloneable: true,
+
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Reads,
 		Credentials:  trait.UnnamedCredentials,

@@ -42,6 +42,8 @@ var Plugin = &pdk.Plugin{
 	Entities: []*entity.Def{recordsKind},
 	Partial:  entity.PartialSlot{Type: entity.PartialRedisEE, Path: "config.redis"},
 	Traits: trait.Plugin{
+		Cloneable: true,
+
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Reads,
 		Credentials:  secretNames,

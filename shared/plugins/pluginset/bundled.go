@@ -31,8 +31,8 @@ func newBundle(plugins *Set) *bundle {
 	}
 }
 
-// Bundled returns all bundled plugins, including those that are not in s.
-func (s *Set) Bundled() *Set { return s.bundle.plugins }
+// Bundled returns all bundled plugins, including those that are not in s. Its ByName also finds their clones.
+func (s *Set) Bundled() *Set { return cmp.Or(s.bundledView, s.bundle.plugins) }
 
 // Declared returns the plugin whose Partial, LuaFields, Offline and Traits apply to configs with the name. A bundled plugin
 // takes precedence even if it is disabled or replaced, because its configs may remain. An unknown name yields an empty plugin.
@@ -45,6 +45,9 @@ func (s *Set) Declared(name string) *pdk.Plugin {
 
 // Role returns the role of the named plugin. A bundled plugin has its role even if it is not enabled.
 func (s *Set) Role(name string) pdk.Role {
+	if d := s.Defined().Get(name); d != nil {
+		return d.Role()
+	}
 	if p := cmp.Or(s.ByName(name), s.Bundled().ByName(name)); p != nil {
 		return p.Role
 	}

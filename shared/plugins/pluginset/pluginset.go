@@ -12,11 +12,16 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// Set finds plugins by name. It is immutable.
+// Set finds plugins by name. It is immutable, except that it may follow the plugins that a configuration defines.
 type Set struct {
 	ordered []*pdk.Plugin
 	byName  map[string]*pdk.Plugin
 	bundle  *bundle
+
+	// defined and bundledView are set by Following. In bundledView, onlyClones is set, because Lua code is not bundled.
+	defined     func() *Defined
+	bundledView *Set
+	onlyClones  bool
 }
 
 // NewBundled returns a set whose plugins are the bundled ones. Their names must differ.
@@ -64,11 +69,21 @@ func (s *Set) Names() []string {
 }
 
 // ByName returns the named plugin, or nil.
-func (s *Set) ByName(name string) *pdk.Plugin { return s.byName[name] }
+func (s *Set) ByName(name string) *pdk.Plugin {
+	d := s.Defined().Get(name)
+	switch {
+	case d == nil:
+		return s.byName[name]
+	case s.onlyClones:
+		return d.code.clone
+	}
+	p, _ := d.Plugin() // what does not load is unknown
+	return p
+}
 
 // Schema returns the schema of the named plugin; see entity.Options.
 func (s *Set) Schema(name string) (*schema.Schema, bool) {
-	p := s.byName[name]
+	p := s.ByName(name)
 	if p == nil {
 		return nil, false
 	}

@@ -32,6 +32,8 @@ var Plugin = &pdk.Plugin{
 	Partial:     entity.PartialSlot{Type: entity.PartialRedisCE, Path: "config.redis"},
 	Offline:     pdk.Offline{StoreField: "policy", LocalStore: "local", StopClock: true},
 	Traits: trait.Plugin{
+		Cloneable: true,
+
 		SendsSecrets:    trait.Nowhere,
 		SecretAccess:    trait.Blind,
 		Job:             trait.LimitsRate,

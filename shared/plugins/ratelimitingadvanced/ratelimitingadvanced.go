@@ -24,6 +24,8 @@ var Plugin = &pdk.Plugin{
 	Partial:     entity.PartialSlot{Type: entity.PartialRedisEE, Path: "config.redis"},
 	Offline:     pdk.Offline{StoreField: "strategy", LocalStore: "local", StopClock: true},
 	Traits: trait.Plugin{
+		Cloneable: true,
+
 		SendsSecrets:    trait.Nowhere,
 		SecretAccess:    trait.Blind,
 		Job:             trait.LimitsRate,

@@ -13,6 +13,8 @@ import (
 )
 
 var traits = trait.Plugin{
+	Cloneable: true,
+
 	SendsSecrets:     trait.ToService,
 	ReachesOnlyByLua: true,
 	SecretAccess:     trait.Reads,

@@ -22,6 +22,8 @@ var Advanced = &pdk.Plugin{
 	Build:        pdk.Build(buildAdvanced),
 	LuaFields:    []string{"transform.functions"},
 	Traits: trait.Plugin{
+		Cloneable: true,
+
 		IgnoredInput: layout.RemovedRequestHeader,
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,

@@ -27,6 +27,8 @@ var Plugin = &pdk.Plugin{
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
 	Traits: trait.Plugin{
+		Cloneable: true,
+
 		IgnoredInput: layout.RemovedRequestHeader,
 		SendsSecrets: trait.Nowhere,
 		SecretAccess: trait.Blind,

@@ -15,7 +15,7 @@ var Plugin = &pdk.Plugin{
 	NeverRefuses: true,
 	Schema:       pluginSchema,
 	Build:        pdk.Build(build),
-	Traits:       trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Redirects},
+	Traits:       trait.Plugin{Cloneable: true, SendsSecrets: trait.Nowhere, SecretAccess: trait.Redirects},
 }
 
 var pluginSchema = &schema.Schema{

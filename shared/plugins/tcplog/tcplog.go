@@ -26,7 +26,7 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Offline:  pdk.Offline{Skip: true},
-	Traits:   trait.Plugin{SendsSecrets: trait.Nowhere, SecretAccess: trait.Logs},
+	Traits:   trait.Plugin{Cloneable: true, SendsSecrets: trait.Nowhere, SecretAccess: trait.Logs},
 }
 
 var pluginSchema = &schema.Schema{

@@ -100,7 +100,7 @@ var kongRules = []kongSettingRule{
 	},
 	{"keyring_enabled", ControlPlane, classUnlessDisabled(Changes), "set store_encryption_key to encrypt the store"},
 	{"pg_iam_auth* pg_azure_* pg_gcp_* pg_oauth_*", ControlPlane, classifyTokenLogin, tokenLoginHint},
-	{"portal custom_plugin_streaming_enabled", ControlPlane, classUnlessDisabled(Changes), ""},
+	{"portal", ControlPlane, classUnlessDisabled(Changes), ""},
 	{"declarative_config_encryption_mode", DataPlane, classUnlessDisabled(Changes), "set cache_encryption_key to encrypt the disk cache"},
 	{"cluster_fallback_config_import cluster_fallback_config_export", BothPlanes, classUnlessDisabled(Changes), "use cluster_fallback_config or cluster_peers"},
 	{"status_ssl_cert", BothPlanes, classUnlessDisabled(Changes), "status_listen uses ssl_cert on a data plane and admin_ssl_cert on a control plane"},

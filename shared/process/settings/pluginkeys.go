@@ -94,6 +94,13 @@ var luaKeys = []Key{
 		Description: "How basic-auth passwords are stored. sha1 keeps Kong's weaker salted hash, for Lua plugins that verify these credentials themselves. Existing Argon2id hashes remain until the password is set again.",
 	},
 	{
+		Name:        "custom_plugin_streaming_enabled",
+		Kind:        Bool,
+		Default:     "on",
+		Planes:      BothPlanes,
+		Description: "Whether the configuration can bring Lua plugins, as custom_plugins. Kong's default is off.",
+	},
+	{
 		Name:        "untrusted_lua",
 		Kind:        String,
 		Default:     "sandbox",

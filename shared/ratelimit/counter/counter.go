@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/protocols/redis"
 	"github.com/sluice-gateway/sluice/shared/ratelimit/lease"
+	"github.com/sluice-gateway/sluice/shared/runtimes/hostenv"
 )
 
 // Strategy names, as used in configs.
@@ -99,8 +100,11 @@ func Open(env pdk.Env, o Options) Store {
 		capacity = h.CounterCapacity()
 	}
 
+	if clone := hostenv.CloneName(env); clone != "" {
+		o.separate(env, "clone-"+clone)
+	}
 	if env.LogOnly() {
-		o.separateFromEnforcing(env)
+		o.separate(env, "log-only")
 	}
 
 	name := env.PluginID() // unique across workspaces
@@ -153,14 +157,15 @@ func newLeases(env pdk.Env, name string, capacity *eviction.Capacity) *lease.Tab
 	return lease.New(env.Control(), capacity)
 }
 
-// separateFromEnforcing keeps a log-only config from using up the quota of one that enforces.
-func (o *Options) separateFromEnforcing(env pdk.Env) {
+// separate gives the configs of a class counters of their own. For example, log-only configs must not use up the quota
+// of one that enforces.
+func (o *Options) separate(env pdk.Env, class string) {
 	own := env.PluginID()
 	if o.KongKeys {
 		own = scopeKey(env)
 	}
-	o.Namespace = "log-only\x00" + cmp.Or(o.Namespace, own)
-	o.RedisPrefix += "-log-only"
+	o.Namespace = class + "\x00" + cmp.Or(o.Namespace, own)
+	o.RedisPrefix += "-" + class
 }
 
 func redisPrefix(env pdk.Env, o *Options, workspace, name string) string {

@@ -28,6 +28,8 @@ func NewPlugin(name string, priority int, role pdk.Role) *pdk.Plugin {
 		Schema:    newSchema(name),
 		LuaFields: []string{"*"},
 		Traits: trait.Plugin{
+			Cloneable: true,
+
 			SendsSecrets:     trait.ToService,
 			SecretSources:    []string{"rewrite", "access"},
 			ReachesOnlyByLua: true,
