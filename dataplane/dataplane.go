@@ -39,6 +39,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/process/accesslog"
 	"github.com/sluice-gateway/sluice/shared/process/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/process/listen"
@@ -291,6 +292,7 @@ func (d *DataPlane) openPlanBuilder(registry *plugins.Registry) (*balancer.Balan
 		Sockets:           serverSockets{d},
 		Kinds:             kinds,
 		Plugin:            findPlugin(registry),
+		Definer:           d.definer(),
 		Bundled:           registry.Bundled(),
 		Host:              host,
 		Balancer:          lb,
@@ -311,6 +313,11 @@ func (d *DataPlane) controlOf(plugin string) pdk.Control {
 		return d.sandbox.Control(plugin)
 	}
 	return d.client.Control(plugin)
+}
+
+// definer returns a loader of the plugins that a configuration defines.
+func (d *DataPlane) definer() *pluginset.Definer {
+	return pluginset.NewDefiner(d.registry.Set, d.registry.LoadUploaded)
 }
 
 func findPlugin(r *plugins.Registry) func(name string) (*pdk.Plugin, bool) {

@@ -127,7 +127,7 @@ func (d *DataPlane) openInSandbox() (err error) {
 }
 
 func (d *DataPlane) applyInSandbox(ctx context.Context, entities []command.StoredEntity) error {
-	changes, err := d.sandbox.Adapt(d.registry.Set, entities)
+	changes, err := d.sandbox.Adapt(d.registry.Set, d.definer(), entities)
 	if err != nil {
 		return err
 	}

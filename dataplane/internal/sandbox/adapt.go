@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -18,7 +19,15 @@ import (
 )
 
 // Adapt returns the configuration without mirrors, active health checks and skipped plugins, and with local stores in place of remote ones.
-func (s *Sandbox) Adapt(registry *pluginset.Set, entities []command.StoredEntity) (changes []config.Change, err error) {
+func (s *Sandbox) Adapt(registry *pluginset.Set, definer *pluginset.Definer, entities []command.StoredEntity) (changes []config.Change, err error) {
+	var sources []pluginset.Source
+	for _, e := range entities {
+		if entity.DefinesPlugins(e.Kind) {
+			sources = append(sources, pluginset.Source{Kind: e.Kind, ID: e.ID, Body: string(e.Body)})
+		}
+	}
+	registry = registry.At(definer.Resolve(nil, sources))
+
 	for _, e := range entities {
 		o, err := schema.DecodeObject(e.Body)
 		if err != nil {
@@ -68,13 +77,11 @@ func (s *Sandbox) useLocalStore(name string, offline pdk.Offline, plugin schema.
 func (s *Sandbox) ConfigurePlans(registry *pluginset.Set, o *plan.Options) {
 	o.Sockets = nil
 	o.Secrets = &secrets{Secrets: o.Secrets, given: s.o.Secrets}
-	find := o.Plugin
-	o.Plugin = func(name string) (*pdk.Plugin, bool) {
-		p, ok := find(name)
-		if ok && registry.Declared(name).Offline.StopClock {
-			p = withStoppedClock(p)
+	o.Adapt = func(p *pdk.Plugin) *pdk.Plugin {
+		if registry.Declared(cmp.Or(p.Traits.CloneOf, p.Name)).Offline.StopClock {
+			return withStoppedClock(p)
 		}
-		return p, ok
+		return p
 	}
 }
 

@@ -103,7 +103,7 @@ func (n *buildState) markPluginMissing(h *heldEntry, e *entity.Plugin, wasInForc
 	logOnly := e.LogOnly
 	role := pdk.RoleUndeclared
 	if h.Kind == "plugins" {
-		role = n.b.roleOfConfig(e)
+		role = n.b.roleOfConfig(n.registry, e)
 	}
 
 	// Copy only the name, scope and protocols: a blocker ignores dynamic ordering. Its ID is the key of

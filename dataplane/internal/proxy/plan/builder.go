@@ -31,8 +31,12 @@ type Options struct {
 	Kinds *entity.Kinds
 	// Flavor is the router flavor; "" means traditional_compatible.
 	Flavor entity.Flavor
-	// Plugin finds a plugin by name.
+	// Plugin finds a plugin of the node by name.
 	Plugin func(name string) (*pdk.Plugin, bool)
+	// Definer loads the plugins that the configuration defines. If it is nil, they are missing.
+	Definer *pluginset.Definer
+	// Adapt returns the plugin that builds a config in place of p. It may be nil.
+	Adapt func(p *pdk.Plugin) *pdk.Plugin
 	// Bundled holds the bundled plugins, whose declarations apply even if this node does not enable them. It is required.
 	Bundled *pluginset.Set
 	// Filters provides this node's WebAssembly filters. It may be nil.
@@ -106,7 +110,7 @@ func New(o Options) *Builder {
 func (b *Builder) Current() *Plan { return b.current.Load() }
 
 func (b *Builder) empty() *Plan {
-	p := &Plan{former: &b.former, bundled: b.options.Bundled, tables: map[string]*table{}}
+	p := &Plan{former: &b.former, registry: b.newRegistry(nil), tables: map[string]*table{}}
 	for traffic := range p.routing {
 		p.routing[traffic].router = router.New(b.options.Flavor)
 	}
@@ -134,7 +138,7 @@ func (b *Builder) apply(ctx context.Context, u config.Update, rebuilt []config.C
 		n.from = b.empty()
 	}
 	n.holds = n.from.holds.edit()
-	changes := n.changesToBuild(u, rebuilt)
+	changes := n.define(n.changesToBuild(u, rebuilt))
 	u.Changes = n.configureVaults(changes)
 	n.bodies = u.Changes
 
@@ -204,6 +208,8 @@ type buildState struct {
 	b         *Builder
 	old, from *Plan
 	full      bool
+	// registry is that of the new plan.
+	registry *registry
 	// portsBuilt is set once the build has compiled the listeners, and portsChanged once it has called Sockets.SetPorts.
 	portsBuilt, portsChanged bool
 	// builtServices is the result of buildServices. It is nil in a draft.
@@ -239,6 +245,7 @@ func sortErrors(errs []config.EntityError) {
 // withTables returns a copy of the plan whose tables have the changes.
 func (n *buildState) withTables() *Plan {
 	p := *n.from
+	p.registry = n.registry
 	p.tables = make(map[string]*table, len(n.from.tables))
 	for kind, t := range n.from.tables {
 		if c := n.changes[kind]; len(c) > 0 {

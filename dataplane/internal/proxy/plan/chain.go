@@ -42,6 +42,8 @@ type Instance struct {
 	// SecretNames are masked in the requests that the config applies to, besides those of the workspace. It may be nil.
 	SecretNames *pdk.SecretNames
 	env         *pluginhost.Env
+	// definition is zero unless the configuration defines the plugin.
+	definition pluginset.Digest
 	// config is what package chain needs of the instance. It is nil for Wasm filters.
 	config *chain.Config[*Instance]
 	// stored and unstored are the parts of a Wasm filter chain on a route with a cache.

@@ -96,7 +96,7 @@ func serverNamesOf(p *Plan, e *entity.Plugin) (names []string) {
 		return []string{anyServerName}
 	}
 
-	hostIsServerName := p.bundled.Declared(e.Name).Traits.HostIsServerName
+	hostIsServerName := p.registry.bundled.Declared(e.Name).Traits.HostIsServerName
 	for _, r := range routes {
 		if hostIsServerName && r.Expression != "" {
 			names = append(names, hostsOfExpression(r.Expression)...)

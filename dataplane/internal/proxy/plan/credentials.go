@@ -33,7 +33,7 @@ func (p *Plan) AllSecretNames() *pdk.SecretNames { return p.credentials.all }
 func (p *Plan) SecretNames(space string) *pdk.SecretNames { return p.credentials.bySpace[space] }
 
 // credentialsOf returns the names of a config. i is nil if the config does not run.
-func (b *Builder) credentialsOf(e *entity.Plugin, space string, i *Instance) (names []credentialName) {
+func (r *registry) credentialsOf(e *entity.Plugin, space string, i *Instance) (names []credentialName) {
 	add := func(list []string, local bool) {
 		for _, name := range list {
 			names = append(names, credentialName{space: space, name: name, local: local})
@@ -45,7 +45,7 @@ func (b *Builder) credentialsOf(e *entity.Plugin, space string, i *Instance) (na
 		add(i.Phases.Login.Reads, false)
 	}
 
-	bundled := b.options.Bundled.ByName(e.Name) // also for a plugin that replaces it
+	bundled := r.bundled.ByName(e.Name) // also for a plugin that replaces it
 	unnamed := bundled == nil && i != nil && !hasLogin && controlsAccess(i.Plugin)
 	if bundled != nil && bundled.Traits.Credentials != nil {
 		declared := bundled.Traits.Credentials(e.Config)
@@ -60,8 +60,8 @@ func (b *Builder) credentialsOf(e *entity.Plugin, space string, i *Instance) (na
 }
 
 // localSecretNames returns the names to mask only where a config applies, or nil.
-func (b *Builder) localSecretNames(i *Instance) *pdk.SecretNames {
-	names := b.credentialsOf(i.Entity, i.Workspace, i)
+func (r *registry) localSecretNames(i *Instance) *pdk.SecretNames {
+	names := r.credentialsOf(i.Entity, i.Workspace, i)
 	return secretNamesOf(slices.DeleteFunc(names, func(c credentialName) bool { return !c.local }))
 }
 
@@ -86,7 +86,7 @@ func (n *buildState) reindexCredentials(p *Plan) {
 		var after []credentialName
 		if e, _ := c.value.(*entity.Plugin); e != nil {
 			i, _ := p.instances.Get(c.id)
-			after = n.b.credentialsOf(e, n.spaces["plugins"][c.id], i)
+			after = n.registry.credentialsOf(e, n.spaces["plugins"][c.id], i)
 		}
 		before, _ := byPlugin.Get(c.id)
 		if slices.Equal(before, after) {

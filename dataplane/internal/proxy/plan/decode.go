@@ -90,7 +90,7 @@ func (n *buildState) decodeInto(ctx context.Context, results []decodedChange, ch
 
 func (n *buildState) decodeOne(s *tableSchema, c *config.Change, recentRefs *refCache) (d decodedChange) {
 	var body []byte
-	body, d.secrets = n.resolveSecrets(s.def, c)
+	body, d.secrets = n.resolveSecrets(c)
 	d.value, d.space, d.err = s.decode(c.ID, body, recentRefs)
 	return d
 }

@@ -31,10 +31,11 @@ type Draft struct {
 	Reroutes bool
 }
 
-// Draft applies changes to a copy of a plan. It reads no secret, runs no plugin's code, opens no port
+// Draft applies changes to a copy of a plan. It reads no secret, builds no plugin, opens no port
 // and probes no target. It may run during a build.
 func (b *Builder) Draft(ctx context.Context, from *Plan, changes []config.Change) (*Draft, error) {
 	o := Options{Kinds: b.options.Kinds, Flavor: b.options.Flavor, Plugin: b.options.Plugin, Bundled: b.options.Bundled, Filters: b.options.Filters}
+	o.Definer = b.options.Definer
 	n := &buildState{
 		b:       &Builder{options: o, log: hclog.NewNullLogger(), schemas: b.schemas, draft: true},
 		old:     from,
@@ -44,7 +45,7 @@ func (b *Builder) Draft(ctx context.Context, from *Plan, changes []config.Change
 		spaces:  map[string]map[string]string{},
 	}
 	n.b.announcedRoles.Store(b.announcedRoles.Load())
-	n.bodies = n.changesToBuild(config.Update{Changes: changes}, nil)
+	n.bodies = n.define(n.changesToBuild(config.Update{Changes: changes}, nil))
 	if err := n.decode(ctx, n.bodies); err != nil {
 		return nil, err
 	}

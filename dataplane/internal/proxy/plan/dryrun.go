@@ -24,16 +24,12 @@ type WouldHold struct {
 // secrets, but opens no port, starts no plugin and probes no target. The builder cannot serve afterwards.
 func (b *Builder) DryRun(ctx context.Context, entities []config.Change) (held []WouldHold, leftOut []config.EntityError, err error) {
 	o := b.options
-	o.Plugin = func(name string) (*pdk.Plugin, bool) {
-		p, ok := b.options.Plugin(name)
-		if !ok {
-			return nil, false
-		}
+	o.Adapt = func(p *pdk.Plugin) *pdk.Plugin {
 		validator := *p
 		validator.Build = func(env pdk.Env, raw json.RawMessage) (pdk.Phases, error) {
 			return p.Instantiate(validating(env), raw)
 		}
-		return &validator, true
+		return &validator
 	}
 
 	o.Lua = nil

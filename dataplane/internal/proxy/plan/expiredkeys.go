@@ -45,7 +45,7 @@ func (s *Workspace) KeyHasExpired(hash string) bool { return s.plan.expiredKeys.
 func (n *buildState) rememberExpiredKeys(p *Plan) {
 	p.expiredKeys = n.old.expiredKeys
 	for kind := range n.old.tables {
-		if key := p.bundled.DeclaredEntity(kind).Traits.APIKey; key != nil {
+		if key := p.registry.bundled.DeclaredEntity(kind).Traits.APIKey; key != nil {
 			n.rememberExpiredOf(p, kind, key.Expired)
 		}
 	}

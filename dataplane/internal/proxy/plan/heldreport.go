@@ -160,7 +160,7 @@ func (b *Builder) Retry(ctx context.Context) error {
 		if !h.transient || ctx.Err() != nil {
 			continue
 		}
-		if i, why := b.newInstance(getEntity[entity.Plugin](p, "plugins", h.ID), h.Workspace); why == nil {
+		if i, why := b.newInstance(p.registry, getEntity[entity.Plugin](p, "plugins", h.ID), h.Workspace); why == nil {
 			i.env.Drop()
 			repaired[key] = h
 		}

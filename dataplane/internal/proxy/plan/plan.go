@@ -26,7 +26,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/match/router"
-	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 )
 
 // Plan is a compiled configuration, ready to serve requests.
@@ -50,7 +49,7 @@ type Plan struct {
 	replaced    chan struct{}
 	active      *atomic.Pointer[Plan] // the builder's
 	former      *Former               // the builder's
-	bundled     *pluginset.Set
+	registry    *registry
 	expiredKeys expiredKeys
 	tables      map[string]*table
 	routing     [numTrafficKinds]routing

@@ -77,7 +77,7 @@ func (n *buildState) instanceOrPrevious(e *entity.Plugin, space string) *Instanc
 	if why == nil {
 		i, why = n.buildInstance(e, space)
 		if why == nil {
-			i.Secrets = n.b.sentSecretsOf(e, space, n.withSecrets["plugins/"+e.ID])
+			i.Secrets = n.registry.sentSecretsOf(e, space, n.withSecrets["plugins/"+e.ID])
 			return i
 		}
 	}
@@ -89,8 +89,8 @@ func (n *buildState) instanceOrPrevious(e *entity.Plugin, space string) *Instanc
 			if rotated, _ := current.(*entity.Plugin); rotated != nil {
 				i, why = n.buildInstance(rotated, space)
 				if why == nil {
-					_, references := n.resolveSecrets(n.b.schemas["plugins"].def, &h.previous.change)
-					i.Secrets = n.b.sentSecretsOf(rotated, space, references)
+					_, references := n.resolveSecrets(&h.previous.change)
+					i.Secrets = n.registry.sentSecretsOf(rotated, space, references)
 					return i
 				}
 			}
@@ -112,7 +112,8 @@ func (n *buildState) buildInstance(e *entity.Plugin, space string) (*Instance, *
 		}
 	}
 
-	if i, ok := n.old.instances.Get(e.ID); ok && i.Workspace == space && sameConfig(i.Entity, e) {
+	definition := n.registry.defined.Get(e.Name).Digest()
+	if i, ok := n.old.instances.Get(e.ID); ok && i.Workspace == space && sameConfig(i.Entity, e) && i.definition == definition {
 		same := *i
 		same.setEntity(e)
 		same.setCondition(when)
@@ -121,7 +122,7 @@ func (n *buildState) buildInstance(e *entity.Plugin, space string) (*Instance, *
 		}
 	}
 
-	i, why := n.b.newInstance(e, space)
+	i, why := n.b.newInstance(n.registry, e, space)
 	if why == nil {
 		i.setCondition(when)
 	}
@@ -130,10 +131,13 @@ func (n *buildState) buildInstance(e *entity.Plugin, space string) (*Instance, *
 
 // newInstance runs a plugin's Build. The caller must call Drop on the instance's env when the instance
 // is no longer used.
-func (b *Builder) newInstance(e *entity.Plugin, space string) (*Instance, *failure) {
-	plugin, ok := b.options.Plugin(e.Name)
-	if !ok {
-		return nil, &failure{field: "name", message: "this node does not have the plugin"}
+func (b *Builder) newInstance(r *registry, e *entity.Plugin, space string) (*Instance, *failure) {
+	plugin, why := r.find(e.Name)
+	if why != nil {
+		return nil, why
+	}
+	if b.options.Adapt != nil {
+		plugin = b.options.Adapt(plugin)
 	}
 
 	if e.LogOnly {
@@ -142,14 +146,14 @@ func (b *Builder) newInstance(e *entity.Plugin, space string) (*Instance, *failu
 		}
 	}
 
-	i := &Instance{Plugin: plugin, Entity: e, Workspace: space}
+	i := &Instance{Plugin: plugin, Entity: e, Workspace: space, definition: r.defined.Get(e.Name).Digest()}
 	if !b.draft {
 		if why := b.buildPhases(i); why != nil {
 			return nil, why
 		}
 	}
 	i.setEntity(e)
-	i.SecretNames = b.localSecretNames(i)
+	i.SecretNames = r.localSecretNames(i)
 	if e.LogOnly {
 		i.makeLogOnly()
 	}
@@ -176,11 +180,7 @@ func (b *Builder) buildPhases(i *Instance) *failure {
 
 	phases, env, err := b.options.Host.Build(i.Plugin, scope, body)
 	if err != nil {
-		why := &failure{field: "config", message: err.Error(), transient: true}
-		if v, ok := errors.AsType[*schema.Violation](err); ok {
-			why.message = strings.Join(v.Reasons(), "; ")
-		}
-		return why
+		return &failure{field: "config", message: reasonOf(err), transient: true}
 	}
 
 	late := phases.Response != nil || phases.HeaderFilter != nil || phases.BodyFilter != nil || phases.Log != nil
@@ -188,6 +188,13 @@ func (b *Builder) buildPhases(i *Instance) *failure {
 	i.ScriptedAfterAccess = late && env.UsesLua()
 	i.env = env
 	return nil
+}
+
+func reasonOf(err error) string {
+	if v, ok := errors.AsType[*schema.Violation](err); ok {
+		return strings.Join(v.Reasons(), "; ")
+	}
+	return err.Error()
 }
 
 // samePlacement reports whether two versions of a config are for the same plugin, mode and traffic.

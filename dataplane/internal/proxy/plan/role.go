@@ -51,16 +51,19 @@ func (b *Builder) AnnounceRoles(ctx context.Context, roles map[string]pdk.Role) 
 		if h.Kind != "plugins" || h.missing == nil {
 			continue
 		}
-		if b.roleOfConfig(getEntity[entity.Plugin](p, h.Kind, h.ID)) != h.missing.role || h.missing.requiredIfUnconfirmed {
+		if b.roleOfConfig(p.registry, getEntity[entity.Plugin](p, h.Kind, h.ID)) != h.missing.role || h.missing.requiredIfUnconfirmed {
 			changes = append(changes, h.change)
 		}
 	}
 	return b.rebuild(ctx, changes)
 }
 
-// roleOfConfig is roleOf, except that a log-only config protects nothing.
-func (b *Builder) roleOfConfig(e *entity.Plugin) pdk.Role {
+// roleOfConfig is roleOf, except that a defined plugin has the role of its definition, and a log-only config protects nothing.
+func (b *Builder) roleOfConfig(r *registry, e *entity.Plugin) pdk.Role {
 	role := b.roleOf(e.Name)
+	if d := r.defined.Get(e.Name); d != nil {
+		role = d.Role()
+	}
 	if e.LogOnly && role != pdk.RoleAuthentication {
 		return pdk.RoleOptional
 	}

@@ -53,9 +53,8 @@ func (s *entityWithReferences) unresolvedFailure() *failure {
 // values of its vault references.
 func (n *buildState) redactReason(h *heldEntry) string {
 	var secrets mask.Secrets
-	table := n.b.schemas[h.Kind]
-	if o, err := schema.DecodeObject(h.change.Body); err == nil && table != nil {
-		secrets = mask.SecretsOf(table.def.Schema, o)
+	if o, err := schema.DecodeObject(h.change.Body); err == nil && n.b.schemas[h.Kind] != nil {
+		secrets = mask.SecretsOf(n.schemaOf(h.Kind), o)
 	}
 	// With a secret missing, the entity was never built, so the reason contains none of the others.
 	if s := n.withSecrets[h.Kind+"/"+h.ID]; s != nil && len(s.missing) == 0 {
@@ -79,13 +78,13 @@ var errEmptySecret = errors.New("it is empty")
 
 // resolveSecrets returns the body with its references replaced by secrets. The second result is nil if
 // there are no references.
-func (n *buildState) resolveSecrets(def *entity.Def, c *config.Change) ([]byte, *entityWithReferences) {
-	body, s := n.resolveOnce(def, c)
+func (n *buildState) resolveSecrets(c *config.Change) ([]byte, *entityWithReferences) {
+	body, s := n.resolveOnce(c)
 	// A secret may rotate between the lookups of two of its fields. Repeat until two passes agree, so that
 	// an old user name is not paired with a new password.
 	for pass := 1; pass < maxResolvePasses && s != nil && len(s.references) > 1; pass++ {
 		previous := body
-		body, s = n.resolveOnce(def, c)
+		body, s = n.resolveOnce(c)
 		if bytes.Equal(body, previous) {
 			break
 		}
@@ -96,7 +95,7 @@ func (n *buildState) resolveSecrets(def *entity.Def, c *config.Change) ([]byte, 
 // maxResolvePasses bounds resolveSecrets for secrets that change at every read.
 const maxResolvePasses = 4
 
-func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *entityWithReferences) {
+func (n *buildState) resolveOnce(c *config.Change) ([]byte, *entityWithReferences) {
 	// A vault resolves the references in its own config.
 	if n.b.options.Secrets == nil || c.Kind == entity.Vaults.Kind() || !bytes.Contains(c.Body, referencePrefix) {
 		return c.Body, nil
@@ -106,10 +105,11 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 		return c.Body, nil // decode reports the error
 	}
 
+	entitySchema := n.schemaOf(c.Kind)
 	s := &entityWithReferences{change: *c}
 	failed := map[string]error{}
-	optional := c.Kind == "plugins" && n.b.hasControlPlaneSecrets(schema.GetString(o, "name"))
-	def.Schema.ReplaceReferences(o, func(reference string) string {
+	optional := c.Kind == "plugins" && n.registry.hasControlPlaneSecrets(schema.GetString(o, "name"))
+	entitySchema.ReplaceReferences(o, func(reference string) string {
 		s.references = append(s.references, reference)
 		value, err := n.b.options.Secrets.Use(reference)
 		if err == nil && value == "" {
@@ -130,8 +130,8 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 	}
 
 	if len(failed) > 0 {
-		removeUnusedSecrets(def.Schema, o)
-		for _, reference := range usedReferences(def.Schema, c.Body) {
+		removeUnusedSecrets(entitySchema, o)
+		for _, reference := range usedReferences(entitySchema, c.Body) {
 			if err := failed[reference]; err != nil {
 				s.missing = append(s.missing, fmt.Sprintf("%s: %v", reference, err))
 			}
@@ -146,9 +146,9 @@ func (n *buildState) resolveOnce(def *entity.Def, c *config.Change) ([]byte, *en
 	return body, s
 }
 
-func (b *Builder) hasControlPlaneSecrets(plugin string) bool {
-	p, ok := b.options.Plugin(plugin)
-	return ok && p.Traits.ControlPlaneSecrets
+func (r *registry) hasControlPlaneSecrets(plugin string) bool {
+	p, why := r.find(plugin)
+	return why == nil && p.Traits.ControlPlaneSecrets
 }
 
 // allWithSecrets returns the entities of the new plan that refer to secrets.

@@ -42,7 +42,7 @@ func EntryValue(secret string) string {
 // ToolSecrets returns the secrets that the MCP tools of a workspace may put on their calls.
 func (p *Plan) ToolSecrets(space string) (values []string) {
 	for _, index := range p.scopesOf(space, requests) {
-		bundled := p.bundled.ByName(index.plugin.Name) // also for a plugin that replaces it
+		bundled := p.registry.bundled.ByName(index.plugin.Name) // also for a plugin that replaces it
 		if bundled == nil || !bundled.Traits.SendsSecrets.ToRoutes() {
 			continue
 		}
@@ -56,9 +56,8 @@ func (p *Plan) ToolSecrets(space string) (values []string) {
 }
 
 // sentSecretsOf returns nil for a config that sends no secret. references is nil if it has none.
-func (b *Builder) sentSecretsOf(e *entity.Plugin, space string, references *entityWithReferences) *SentSecrets {
-	pluginSchema := b.schemas["plugins"].def.Schema
-	rules := flow.Rules{Plugins: b.options.Bundled, Schema: pluginSchema}
+func (r *registry) sentSecretsOf(e *entity.Plugin, space string, references *entityWithReferences) *SentSecrets {
+	rules := flow.Rules{Plugins: r.bundled, Schema: r.configs.Schema}
 	if !rules.MaySend(e.Name) {
 		return nil
 	}

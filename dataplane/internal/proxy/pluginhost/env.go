@@ -30,7 +30,10 @@ type Scope struct {
 
 // Env is the pdk.Env of one config.
 type Env struct {
+	// node is that of the original for the config of a clone, so that both have one set of caches, queues and commands.
 	*node
+	// name is the config's own name for its plugin.
+	name  string
 	scope Scope
 	ctx   context.Context //nolint:containedctx // the config's lifetime
 	stop  context.CancelFunc
@@ -71,6 +74,14 @@ func (e *Env) UsesLua() bool { return e.usesLua.Load() }
 
 // PluginID implements pdk.Env.
 func (e *Env) PluginID() string { return e.scope.PluginID }
+
+// CloneName implements hostenv.CloneName.
+func (e *Env) CloneName() string {
+	if e.name == e.plugin {
+		return ""
+	}
+	return e.name
+}
 
 // SharedCounters implements pdk.Env.
 func (e *Env) SharedCounters() string { return e.scope.SharedCounters }

@@ -4,6 +4,7 @@
 package pluginhost
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/json"
@@ -159,7 +160,7 @@ func (h *Host) Close() error {
 
 // Build builds one config of a plugin.
 func (h *Host) Build(p *pdk.Plugin, scope Scope, config json.RawMessage) (phases pdk.Phases, env *Env, err error) {
-	env = &Env{node: h.node(p.Name), scope: scope}
+	env = &Env{node: h.node(cmp.Or(p.Traits.CloneOf, p.Name)), name: p.Name, scope: scope}
 	h.mu.Lock()
 	env.firstGeneration = h.generation.number + 1
 	h.mu.Unlock()

@@ -21,7 +21,7 @@ func (e *Env) Slot() int {
 	h := e.host
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	key := slotKey{plugin: entity.StepName(e.plugin, e.scope.LogOnly), index: len(e.slots)}
+	key := slotKey{plugin: entity.StepName(e.name, e.scope.LogOnly), index: len(e.slots)}
 	pair := slotPair{general: h.slotLocked(key)}
 	key.perConsumer = e.scope.ConsumerID != "" || e.scope.ConsumerGroupID != ""
 	pair.own = h.slotLocked(key)
