@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/definitions"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/hashmemo"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
@@ -21,6 +22,7 @@ import (
 	"github.com/sluice-gateway/sluice/shared/match/condition"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/process/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -98,12 +100,18 @@ func (c *ControlPlane) loadPlugins(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.registry = registry
+
+	// From here on, the registry and the kinds also have the plugins that the store's newest revision defines.
+	c.definer = pluginset.NewDefiner(registry.Set, enabled.LoadUploaded)
+	defining := &definitions.Store{Store: c.store, Definer: c.definer}
+	c.store = defining
+	c.registry = registry.Following(defining.Current)
 
 	c.kinds = entity.NewKinds(entity.Options{
 		Filters:             rules,
 		Flavor:              entity.Flavor(c.s.String("router_flavor")),
-		Plugins:             registry.Schema,
+		Plugins:             c.registry.Schema,
+		CheckDefinition:     c.definer.Check,
 		PartialSlots:        registry.PartialSlots(),
 		Expression:          condition.Validate,
 		ExpressionHints:     expression.Hints,
@@ -112,8 +120,11 @@ func (c *ControlPlane) loadPlugins(ctx context.Context) error {
 		Extra:               registry.Entities(),
 	})
 	enabled.ExplainMissing(c.kinds)
-	c.skew.Checker = skew.NewChecker(c.kinds, enabled.Set)
-	return nil
+	c.skew.Checker = skew.NewChecker(c.kinds, enabled.Following(defining.Current).Set)
+
+	defining.Plugins = c.registry.Set
+	defining.Kinds = c.kinds
+	return defining.Refresh()
 }
 
 // prepareWrites opens what a write passes through: the memo of password hashes, the audit log and the check of plugins.
@@ -154,13 +165,14 @@ func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
 		Store:            c.writeStore,
 		Kinds:            c.kinds,
 		Plugins:          c.registry.Set,
+		Definer:          c.definer,
 		Dialect:          dialect.Of(c.s.String("kong_version")),
 		OlderRouteWins:   entity.Flavor(c.s.String("router_flavor")) == entity.Traditional,
 		Hashes:           c.hashes,
 		HashAPIKeys:      c.s.Bool("hash_api_keys"),
 		Check:            c.pluginCheck.check,
-		Mistakes:         problems.Mistakes(c.registry.Set),
-		Clashes:          problems.Clashes(c.registry.Set),
+		Mistakes:         problems.Mistakes,
+		Clashes:          problems.Clashes,
 		RequireTLSVerify: c.s.Bool("tls_certificate_verify"),
 		CanRefuse:        catalog.RefusingPlugins(c.registry.Set),
 		OnConfirm:        c.confirmStore,
@@ -185,6 +197,7 @@ func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
 		Catalog:         c.catalog,
 		Kinds:           c.kinds,
 		Plugins:         c.registry.Set,
+		Definer:         c.definer,
 		DBLess:          c.s.String("database") == "off",
 		Accept:          accept,
 		DBLessIsImplied: c.s.ImpliesNoDatabase(),

@@ -50,7 +50,7 @@ func (c *ControlPlane) checkPlugins(ctx context.Context, counts func(error) bool
 		return err
 	}
 
-	build := catalog.PluginLoadCheck(registry.Set, luaPool)
+	build := catalog.PluginLoadCheck(luaPool)
 	needed := 0
 	for _, e := range stored {
 		o, err := schema.DecodeObject(e.Body)
@@ -62,7 +62,7 @@ func (c *ControlPlane) checkPlugins(ctx context.Context, counts func(error) bool
 			return err
 		}
 
-		err = build(o)
+		err = build(registry.Set, o)
 		if err == nil || !counts(err) || o["enabled"] == false {
 			continue
 		}

@@ -49,7 +49,7 @@ func (c *ControlPlane) listen(ctx context.Context) error {
 		DefaultWorkspaceID: schema.GetString(workspace, "id"),
 		Replicated:         c.cluster.Shared() || state.Stateless(c.s),
 		Version:            version.Sluice(),
-		Plugins:            c.registry.Ordered(),
+		Plugins:            c.registry.Set,
 		Logger:             c.log.Named("rpc"),
 	})
 	if err != nil {

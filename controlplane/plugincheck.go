@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/process/settings"
 	"github.com/sluice-gateway/sluice/shared/runtimes/hostenv"
 	"github.com/sluice-gateway/sluice/shared/runtimes/lua"
@@ -19,7 +20,7 @@ import (
 // reference, so an error in such a config is tolerated if the gateway started with it. These errors must neither
 // prevent the start nor block a write of the whole configuration. Data planes hold such configs back.
 type pluginCheck struct {
-	build func(schema.Object) error
+	build catalog.PluginCheck
 	// loadingFile is set while declarative_config is loaded.
 	loadingFile atomic.Bool
 
@@ -41,8 +42,8 @@ type checkEnv struct {
 func (e checkEnv) OwnFile(path string) bool { return e.settings.OwnFile(path) }
 
 // loadCheck returns the value of pluginCheck.build.
-func (c *ControlPlane) loadCheck(luaPool *lua.Pool) func(schema.Object) error {
-	return catalog.PluginLoadCheckIn(c.registry.Set, checkEnv{hostenv.Validating(nil, luaPool), c.s})
+func (c *ControlPlane) loadCheck(luaPool *lua.Pool) catalog.PluginCheck {
+	return catalog.PluginLoadCheckIn(checkEnv{hostenv.Validating(nil, luaPool), c.s})
 }
 
 func (p *pluginCheck) readStored(tx store.Tx) error {
@@ -54,25 +55,25 @@ func (p *pluginCheck) readStored(tx store.Tx) error {
 	})
 }
 
-func (p *pluginCheck) check(o schema.Object) error {
-	err := p.build(o)
+func (p *pluginCheck) check(plugins *pluginset.Set, o schema.Object) error {
+	err := p.build(plugins, o)
 	if !catalog.IsBesideReference(err) {
 		return err
 	}
 	if p.loadingFile.Load() {
 		p.tolerated.Store(mistakeOf(o, err), true)
 	}
-	p.checkStored.Do(p.tolerateStored)
+	p.checkStored.Do(func() { p.tolerateStored(plugins) })
 	if _, ok := p.tolerated.Load(mistakeOf(o, err)); ok {
 		return nil
 	}
 	return err
 }
 
-func (p *pluginCheck) tolerateStored() {
+func (p *pluginCheck) tolerateStored(plugins *pluginset.Set) {
 	for _, body := range p.stored {
 		o, _ := schema.DecodeObject(body) // an invalid body names no plugin
-		if err := p.build(o); catalog.IsBesideReference(err) {
+		if err := p.build(plugins, o); catalog.IsBesideReference(err) {
 			p.tolerated.Store(mistakeOf(o, err), true)
 		}
 	}

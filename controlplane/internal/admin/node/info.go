@@ -37,11 +37,18 @@ func (a *API) handleEnabledPlugins(c *rest.Call) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 
-	body := schema.Object{"enabled_plugins": a.o.Plugins.Names()}
+	available := a.o.Plugins.Available()
+	names := make([]string, len(available))
+	for i, p := range available {
+		names[i] = p.Name
+	}
+	slices.Sort(names)
+
+	body := schema.Object{"enabled_plugins": names}
 	if extra {
 		hints := schema.Object{}
 		scopes := schema.Object{}
-		for _, p := range a.o.Plugins.Ordered() {
+		for _, p := range available {
 			scopes[p.Name] = scopesOf(p.Schema)
 			if h := p.Schema.Field("config").Hints; h != nil {
 				hints[p.Name] = schema.Object{"summary": h.Summary, "category": h.Category}
@@ -78,7 +85,7 @@ func (a *API) handleRoot(c *rest.Call) (rest.Response, error) {
 	}
 
 	available := schema.Object{}
-	for _, p := range a.o.Plugins.Ordered() {
+	for _, p := range a.o.Plugins.Available() {
 		v := p.Version
 		if v == "" {
 			v = a.o.Dialect.Version()

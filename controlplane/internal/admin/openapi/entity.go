@@ -72,8 +72,23 @@ func (a *API) addKindSchemas(def *entity.Def) {
 			one = append(one, ref("schemas/"+name))
 			mapping[v.Name] = "#/components/schemas/" + name
 		}
+		if def.Kind() == kindPlugins {
+			one = append(one, a.addDefinedPlugin(base, mapping, suffix, form))
+		}
 		a.addSchema(def.Kind()+suffix, Schema{"oneOf": one, "discriminator": Schema{"propertyName": def.Schema.SubschemaKey, "mapping": mapping}})
 	}
+}
+
+// addDefinedPlugin adds the schema of a config whose plugin the configuration defines, and returns a reference to it.
+// installed has the names of all other plugins as its keys.
+func (a *API) addDefinedPlugin(base, installed Schema, suffix string, form render.Form) Schema {
+	out := schema.Clone(base)
+	propertiesOf(out)["name"] = Schema{"type": "string", "not": Schema{"enum": slices.Sorted(maps.Keys(installed))}}
+	propertiesOf(out)["config"] = Schema{"type": "object", "description": "The fields are those of /schemas/plugins/{name}."}
+
+	name := "defined_plugin" + suffix
+	a.addSchema(name, adapt(out, form))
+	return ref("schemas/" + name)
 }
 
 // inDialect returns the schema of the bodies of a form in the Kong version that the API presents.

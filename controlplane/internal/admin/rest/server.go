@@ -7,6 +7,7 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -170,6 +171,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t *Router, who
 		return s.errorResponse(r, workspaceErr)
 	}
 
+	c.catchUpOnPlugins(e)
 	if err := c.decompress(); err != nil {
 		return s.errorResponse(r, err)
 	}
@@ -213,4 +215,12 @@ func preflightResponse(e *Endpoint, r *http.Request) Response {
 	return Response{Status: http.StatusNoContent, Header: [][2]string{
 		{"Access-Control-Allow-Headers", headers}, {"Allow", e.allow}, {"Access-Control-Allow-Methods", e.allow},
 	}}
+}
+
+// catchUpOnPlugins reads the store before a request about plugins, because its handler may need the schema of one that
+// another control plane has just defined. While the store is down, the known ones apply.
+func (c *Call) catchUpOnPlugins(e *Endpoint) {
+	if strings.Contains(e.Pattern, "/plugins") && c.server.o.Catalog != nil {
+		_, _, _ = c.server.o.Catalog.Workspace(c.Ctx, "default")
+	}
 }

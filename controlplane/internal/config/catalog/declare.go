@@ -25,7 +25,7 @@ func (c *Catalog) replace(ctx context.Context, entities bulk.EntitySource, op sc
 		return store.Position{}, err
 	}
 	d := &bulk.Declaration{Entities: entities, Stored: op == schema.DeclareStored}
-	return c.loadWithValidation(ctx, d.Info(), func(c *Catalog, tx store.BulkTx) error {
+	return c.loadWithValidation(ctx, d.Info(), d.Entities, func(c *Catalog, tx store.BulkTx) error {
 		return c.bulkIn(c.view.Workspace).Replace(ctx, tx, d, nil, func(_, _ string, _, _ []byte) error { return nil })
 	})
 }
@@ -37,7 +37,7 @@ func (c *Catalog) Declare(ctx context.Context, d bulk.Declaration) (out bulk.Dec
 		return out, err
 	}
 	d.Sole = d.Sole || bulk.IsStartupFile(ctx)
-	out.Position, err = c.loadWithValidation(ctx, d.Info(), func(c *Catalog, tx store.BulkTx) error {
+	out.Position, err = c.loadWithValidation(ctx, d.Info(), d.Entities, func(c *Catalog, tx store.BulkTx) error {
 		if out.Workspace, err = c.ensureWorkspace(tx, d.Workspace); err != nil {
 			return err
 		}
@@ -67,7 +67,7 @@ func (c *Catalog) Preview(ctx context.Context, d bulk.Declaration) (*bulk.Previe
 	info := d.Info()
 	info.DryRun = true
 
-	_, err := c.loadWithValidation(ctx, info, func(c *Catalog, tx store.BulkTx) error {
+	_, err := c.loadWithValidation(ctx, info, d.Entities, func(c *Catalog, tx store.BulkTx) error {
 		out = bulk.NewPreview(ctx)
 		reviewer = review.New(c.view, c.denials, c.revocations)
 		if d.Migration {

@@ -3,6 +3,7 @@ package catalog
 import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/conflict"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -24,6 +25,8 @@ func hooksFor(name string) writeHooks {
 	case model.Certificates:
 		h.checkInput = (*entityWrite).checkSNIs
 		h.writeDependents = (*entityWrite).writeSNIs
+	case entity.KindCustomPlugins:
+		h.writeDependents = (*entityWrite).refitConfigs
 	case model.Partials:
 		h.writeDependents = (*entityWrite).refreshLinkedPlugins
 	case model.Plugins:

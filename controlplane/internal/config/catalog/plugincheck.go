@@ -11,15 +11,18 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
+// PluginCheck judges a plugin config in its stored form, which is for one of some plugins.
+type PluginCheck = func(plugins *pluginset.Set, config schema.Object) error
+
 // PluginLoadCheck returns an Options.Check that checks whether a data plane could load a plugin config, by
 // instantiating the plugin. A disabled plugin's config passes, because no data plane loads it.
-func PluginLoadCheck(registry *pluginset.Set, luaPool *lua.Pool) func(schema.Object) error {
-	return PluginLoadCheckIn(registry, hostenv.Validating(nil, luaPool))
+func PluginLoadCheck(luaPool *lua.Pool) PluginCheck {
+	return PluginLoadCheckIn(hostenv.Validating(nil, luaPool))
 }
 
 // PluginLoadCheckIn is PluginLoadCheck with an extension of hostenv.Validating.
-func PluginLoadCheckIn(registry *pluginset.Set, env pdk.Env) func(schema.Object) error {
-	return func(o schema.Object) error {
+func PluginLoadCheckIn(env pdk.Env) PluginCheck {
+	return func(registry *pluginset.Set, o schema.Object) error {
 		name, _ := o["name"].(string)
 		p := registry.ByName(name)
 		config, ok := o["config"].(schema.Object)

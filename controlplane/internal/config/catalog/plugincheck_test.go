@@ -34,9 +34,9 @@ func TestLoadCheckLeavesOnlyVaultValuesToDataPlanes(t *testing.T) {
 			p.Schema = &schema.Schema{Name: p.Name, Fields: p.Schema.Fields}
 		}
 
-		check := catalog.PluginLoadCheck(plugins.NewRegistry([]*pdk.Plugin{&p}).Set, nil)
+		check := catalog.PluginLoadCheck(nil)
 		config := schema.Object{"redis": schema.Object{"password": c.password, "port": 1}}
-		err := check(schema.Object{"name": p.Name, "enabled": !c.disabled, "config": config})
+		err := check(plugins.NewRegistry([]*pdk.Plugin{&p}).Set, schema.Object{"name": p.Name, "enabled": !c.disabled, "config": config})
 		if (err != nil) != c.refused {
 			t.Errorf("%s: got %v, want refused %t", c.name, err, c.refused)
 		}

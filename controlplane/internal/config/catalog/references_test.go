@@ -22,13 +22,13 @@ func TestEveryConfigValidatesAlikeWithReferences(t *testing.T) {
 	testkit.Integration(t)
 	registry := plugins.NewRegistry(plugins.All)
 	def := entity.NewKinds(entity.Options{Plugins: registry.Schema}).ByKind("plugins")
-	load := catalog.PluginLoadCheck(registry.Set, nil)
+	load := catalog.PluginLoadCheck(nil)
 	validate := func(name string, config any) error {
 		o, err := def.Schema.Process(schema.Object{"name": name, "config": config}, schema.Insert, nil)
 		if err != nil {
 			return err
 		}
-		return load(o)
+		return load(registry.Set, o)
 	}
 
 	for _, p := range plugins.All {

@@ -11,7 +11,9 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/model"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/definitions"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -30,6 +32,14 @@ func EntriesOf(changes []store.Change) []RestoreEntry {
 	return entries
 }
 
+func definitionsAmong(entries []RestoreEntry) []pluginset.Source {
+	changes := make([]store.Change, len(entries))
+	for i, e := range entries {
+		changes[i] = store.Change{Kind: e.Kind, ID: e.ID, Body: e.Body}
+	}
+	return definitions.SourcesIn(changes)
+}
+
 // RestoreError reports an entity that cannot be restored.
 type RestoreError struct {
 	Kind, ID string
@@ -46,6 +56,10 @@ func (c *Catalog) Restore(ctx context.Context, summary string, entries func(tx s
 	p, err = c.updateWithValidation(ctx, store.Info{Summary: summary}, func(c *Catalog, tx store.WriteTx) error {
 		list, err := entries(tx)
 		if err != nil {
+			return err
+		}
+
+		if c, err = c.definedIn(tx, definitionsAmong(list)...); err != nil {
 			return err
 		}
 

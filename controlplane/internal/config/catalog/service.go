@@ -30,16 +30,18 @@ type Options struct {
 	Kinds *entity.Kinds
 	// Plugins says what the bundled plugins declare about their configs and entities.
 	Plugins *pluginset.Set
+	// Definer loads the plugins that a write defines. Plugins and Kinds must then follow the store's; see definitions.Store. It may be nil.
+	Definer *pluginset.Definer
 	// Dialect selects the defaults of writes and the fields of responses. Nil means Kong 3.9.
 	Dialect *dialect.Dialect
 	// Check verifies that a data plane could load a plugin entity, given in its stored form. Its error
 	// becomes a violation of the config field. If nil, all plugins are accepted.
-	Check func(plugin schema.Object) error
+	Check PluginCheck
 	// Mistakes returns the values of a valid entity that a write may not set. proof is the path of the field against
 	// which a client's proof is checked, or "". Mistakes may be nil.
-	Mistakes func(def *entity.Def, o schema.Object, proof string) []reject.Mistake
+	Mistakes func(plugins *pluginset.Set, def *entity.Def, o schema.Object, proof string) []reject.Mistake
 	// Clashes is Mistakes for those that depend on other entities. It is called once for each write, and may be nil.
-	Clashes func(reject.Retained) reject.Clashes
+	Clashes func(*pluginset.Set, reject.Retained) reject.Clashes
 	// CanRefuse reports whether a plugin can deny a request. If it is nil, all can.
 	CanRefuse func(plugin string) bool
 	// OnConfirm is called after a document has confirmed the store; see store.Info.Confirms. It returns the position
@@ -76,8 +78,10 @@ type Catalog struct {
 	kinds, storedKinds *model.Kinds
 	// mayHaveOrphans means that RepairOrphans has failed.
 	mayHaveOrphans *atomic.Bool
-	pluginSummary  *query.PluginSummary
-	expiries       *expiry.Queue
+	// lastDefined is shared by all copies, because each operation of a batch needs the same.
+	lastDefined   *atomic.Pointer[definedKinds]
+	pluginSummary *query.PluginSummary
+	expiries      *expiry.Queue
 	// view has the workspace that is read and written; see In.
 	view      *query.View
 	validator *validate.Validator
@@ -108,9 +112,10 @@ func New(ctx context.Context, o Options) (*Catalog, error) {
 		o.Logger = hclog.NewNullLogger()
 	}
 
-	c := &Catalog{o: o, log: o.Logger, mayHaveOrphans: new(atomic.Bool)}
+	c := &Catalog{o: o, log: o.Logger, mayHaveOrphans: new(atomic.Bool), lastDefined: new(atomic.Pointer[definedKinds])}
 	c.validator = validate.New(validate.Options{
 		Kinds:            o.Kinds,
+		Plugins:          o.Plugins,
 		Dialect:          o.Dialect,
 		Check:            o.Check,
 		Mistakes:         o.Mistakes,

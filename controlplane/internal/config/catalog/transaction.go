@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -15,10 +16,23 @@ func (c *Catalog) updateWithValidation(ctx context.Context, info store.Info, fn 
 	})
 }
 
-// loadWithValidation wraps Store.Load for writes that validate entities.
-func (c *Catalog) loadWithValidation(ctx context.Context, info store.Info, fn func(c *Catalog, tx store.BulkTx) error) (store.Position, error) {
+// loadWithValidation wraps Store.Load for a write of the entities of a document.
+func (c *Catalog) loadWithValidation(
+	ctx context.Context, info store.Info, entities bulk.EntitySource, fn func(c *Catalog, tx store.BulkTx) error,
+) (store.Position, error) {
+	declared, err := c.declaredDefinitions(ctx, entities)
+	if err != nil {
+		return store.Position{}, err
+	}
+
 	return c.withDeferredValidation(ctx, func(c *Catalog) (store.Position, error) {
-		return c.o.Store.Load(ctx, info, func(tx store.BulkTx) error { return fn(c, tx) })
+		return c.o.Store.Load(ctx, info, func(tx store.BulkTx) error {
+			defined, err := c.definedIn(tx, declared...)
+			if err != nil {
+				return err
+			}
+			return fn(defined, tx)
+		})
 	})
 }
 

@@ -35,9 +35,15 @@ func (c *Catalog) write(ctx context.Context, verb string, def *entity.Def, reque
 		return result, err
 	}
 	request.generatesEmptied = true
-	result.Position, err = c.updateWithValidation(ctx, store.Info{Summary: verb + " " + k.Name}, func(c *Catalog, tx store.WriteTx) error {
-		w := c.newWrite(tx, k, request)
-		err := w.run()
+	result.Position, err = c.updateWithValidation(ctx, store.Info{Summary: verb + " " + k.Name}, func(c *Catalog, tx store.WriteTx) (err error) {
+		if readsDefinitions(k.Name) {
+			if c, err = c.definedIn(tx); err != nil {
+				return err
+			}
+		}
+
+		w := c.newWrite(tx, c.kinds.ByName[k.Name], request)
+		err = w.run()
 		result.Before = w.before
 		result.Entity = w.after
 		return w.maskError(ctx, err)

@@ -36,7 +36,7 @@ func TestUpsertTakesItsIdentityFromThePath(t *testing.T) {
 
 func TestValidateRefusesWhatAWriteWouldExceptReferences(t *testing.T) {
 	w := newFixture(t)
-	w.reopen(catalog.Options{Plugins: plugins.Bundled().Set, RequireTLSVerify: true, Check: catalog.PluginLoadCheck(plugins.Bundled().Set, nil)})
+	w.reopen(catalog.Options{Plugins: plugins.Bundled().Set, RequireTLSVerify: true, Check: catalog.PluginLoadCheck(nil)})
 	for _, c := range []struct{ kind, fields, refused string }{
 		{"services", `"url": "https://h"`, ""},
 		{"services", `"url": "https://h", "tls_verify": false`, "tls_verify"},

@@ -32,7 +32,6 @@ var defaultsNames = []string{"service", "route", "upstream", "target"}
 
 // readDeckInfo reads _info.
 func (f *flattener) readDeckInfo(v any) {
-	// include_plugin_definitions concerns only unsupportedLists.
 	section := f.readInfoRecord(v, docPath{"_info"}, "select_tags", "default_lookup_tags", "defaults", "skip_consumers",
 		"consumer_group_policy_overrides", "skip_hash_for_basic_auth", "include_plugin_definitions", "keep_existing_ids", "force_ids")
 	flag := func(name string) bool {

@@ -40,6 +40,8 @@ type Options struct {
 	Catalog Catalog
 	Kinds   *entity.Kinds
 	Plugins *pluginset.Set
+	// Definer loads the plugins that a document defines, so that their configs are read by their schemas. It may be nil.
+	Definer *pluginset.Definer
 	// DBLess means that documents are the only source of the configuration, so merging is not allowed.
 	DBLess bool
 	// DBLessIsImplied means that no operator has chosen DB-less mode: only the startup file implies it.
@@ -64,15 +66,22 @@ type Service struct {
 
 // New returns a Service.
 func New(o Options) *Service {
-	s := &Service{o: o, names: map[string]*entity.Def{}, codec: spool.NewCodec()}
-	for _, def := range o.Kinds.All() {
+	s := &Service{o: o, codec: spool.NewCodec()}
+	s.setKinds(o.Kinds)
+	return s
+}
+
+func (s *Service) setKinds(kinds *entity.Kinds) {
+	s.o.Kinds = kinds
+	s.kinds = nil
+	s.names = map[string]*entity.Def{}
+	for _, def := range kinds.All() {
 		if def.Hidden || def.Schema.NotExported {
 			continue
 		}
 		s.kinds = append(s.kinds, def)
 		s.names[def.Kind()] = def
 	}
-	return s
 }
 
 // Whole returns a Service for documents that are a workspace's whole configuration. Their select_tags only

@@ -57,7 +57,7 @@ type flattener struct {
 }
 
 // unsupportedLists are the lists in decK's files that Sluice accepts only when they are empty.
-var unsupportedLists = []string{"ai_models", "cloned_plugins", "custom_plugins", "licenses", "rbac_roles", "service_packages"}
+var unsupportedLists = []string{"ai_models", "licenses", "rbac_roles", "service_packages"}
 
 // errTooManyErrors stops flatten once the error list is full.
 var errTooManyErrors = errors.New(schema.MsgMoreErrors)
@@ -123,16 +123,9 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 		}
 	}
 
-	for _, def := range s.kinds {
-		items := top[def.Kind()]
-		delete(top, def.Kind())
-		if err := f.addList(def, items, nil, nil); errors.Is(err, errTooManyErrors) {
-			return f, nil
-		} else if err != nil {
-			return nil, err
-		}
-	}
-	if err := f.addCustomEntities(top[keyCustomEntities]); err != nil && !errors.Is(err, errTooManyErrors) {
+	if err := f.addLists(top); errors.Is(err, errTooManyErrors) {
+		return f, nil
+	} else if err != nil {
 		return nil, err
 	}
 
@@ -143,6 +136,22 @@ func (s *Service) flatten(top schema.Object, from *documentSource) (*flattener, 
 	f.warnOfSkipped()
 	f.members = nil // free the memory before the catalog needs its own
 	return f, nil
+}
+
+// addLists adds the entities of the top-level lists.
+func (f *flattener) addLists(top schema.Object) error {
+	if err := f.addDefinitions(top); err != nil {
+		return err
+	}
+
+	for _, def := range f.s.kinds {
+		items := top[def.Kind()]
+		delete(top, def.Kind())
+		if err := f.addList(def, items, nil, nil); err != nil {
+			return err
+		}
+	}
+	return f.addCustomEntities(top[keyCustomEntities])
 }
 
 func sortedKeys(o schema.Object) []string {

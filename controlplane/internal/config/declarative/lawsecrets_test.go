@@ -105,7 +105,7 @@ func TestLawMessagesHideWhatTheDiffMasks(t *testing.T) {
 	pool, err := lua.NewPool(lua.Options{Machines: 1})
 	g := newGateway(t, nil)
 	g.check(err)
-	g.restart(catalog.Options{Plugins: plugins.Bundled().Set, Check: catalog.PluginLoadCheck(plugins.Bundled().Set, pool)})
+	g.restart(catalog.Options{Plugins: plugins.Bundled().Set, Check: catalog.PluginLoadCheck(pool)})
 	document := configtest.Generate(t, configtest.Options{Filters: true})
 	g.apply(document)
 

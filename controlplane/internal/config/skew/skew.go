@@ -32,7 +32,7 @@ const maxCached = 64
 // Checker compares nodes with this control plane. It is safe for concurrent use.
 type Checker struct {
 	kinds   *entity.Kinds
-	bundled *pluginset.Set
+	plugins *pluginset.Set
 	// terms is the control plane's sorted vocabulary.
 	terms []string
 	// released returns the result of releasedTerms.
@@ -51,7 +51,7 @@ type Checker struct {
 func NewChecker(kinds *entity.Kinds, enabled *pluginset.Set) *Checker {
 	c := &Checker{
 		kinds:     kinds,
-		bundled:   enabled.Bundled(),
+		plugins:   enabled,
 		terms:     slices.Sorted(maps.Keys(vocabulary.Of(kinds, enabled.Names()))),
 		released:  sync.OnceValue(func() []string { return releasedTerms(enabled.Bundled()) }),
 		ignorable: map[string]bool{},
@@ -131,7 +131,7 @@ func (c *Checker) isLacking(b Build, reported vocabulary.Set, term string) bool 
 	if name, isPlugin := strings.CutPrefix(subject, "plugins:"); isPlugin {
 		if _, enabled := b.Plugins[name]; !enabled {
 			// If the operator only left the plugin out, the node knows that it cannot run these configs and holds them back, so it misapplies nothing.
-			tooOld := c.bundled.ByName(name) != nil && !reported[subject]
+			tooOld := c.plugins.Bundled().ByName(name) != nil && !reported[subject]
 			return field == "" && tooOld
 		}
 	}

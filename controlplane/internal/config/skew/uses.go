@@ -25,7 +25,8 @@ func (l Lacks) affects(kind string) bool {
 // is not used, nor is anything in a disabled entity of a known kind.
 func (c *Checker) Find(lacks Lacks, kind, id string, body []byte) Use {
 	def := c.kinds.ByKind(kind)
-	if def == nil || body == nil || !lacks.affects(kind) {
+	mayNeedDefinition := kind == "plugins" && c.plugins.Defined() != nil
+	if def == nil || body == nil || !(lacks.affects(kind) || mayNeedDefinition) {
 		return Use{}
 	}
 
@@ -40,6 +41,9 @@ func (c *Checker) Find(lacks Lacks, kind, id string, body []byte) Use {
 	visit(kind, true)
 	if o["enabled"] != false {
 		vocabulary.Walker{Enter: lacks.affects, Visit: visit}.Walk(def.Schema, o)
+		if d := c.plugins.Defined().Get(use.Name); d != nil && mayNeedDefinition {
+			visit(d.Kind, true)
+		}
 	}
 
 	slices.Sort(use.Terms)

@@ -43,7 +43,7 @@ type Options struct {
 	Collisions    *isolation.Scanner
 	Logger        hclog.Logger
 	// CheckPlugin is catalog.PluginLoadCheck. It may be nil.
-	CheckPlugin func(plugin map[string]any) error
+	CheckPlugin func(plugins *pluginset.Set, config map[string]any) error
 	// LostWrites may be nil.
 	LostWrites *lostwrites.Finder
 	// EnforceRBAC means that workspaces can have tenants.
@@ -204,6 +204,10 @@ func (c *Checker) replay(tx store.Tx) {
 			return false
 		}
 		for _, change := range set.Changes {
+			if entity.DefinesPlugins(change.Kind) {
+				return false // what the index has of its configs depends on it
+			}
+
 			c.columns.forget(change)
 			r := ref{change.Kind, change.ID}
 			s, _ := c.inspect(r, change.Body)

@@ -148,7 +148,8 @@ var checks = map[check]struct {
 		"Plugin hidden by a conditional one",
 		"A config with a `condition` or `trigger` that [replaces](../start/concepts.md#plugin-precedence) a broader one, so that neither runs when " +
 			"the condition is false.",
-		"Make the more specific config cover the other's requests too, or use another plugin for one of them. If that is done or intended, tag either allow-hidden_plugin.",
+		"Make the more specific config cover the other's requests too, or use another plugin, or a clone of this one, for one of them. " +
+			"If that is done or intended, tag either allow-hidden_plugin.",
 	},
 	bypassedGuard: {
 		advice, Warning, "Guard bypassed",

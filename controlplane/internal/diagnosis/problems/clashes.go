@@ -13,18 +13,16 @@ import (
 // A clash is a refused mistake that takes two entities. It is found inside the write's transaction, which the index does
 // not show, so this file reads the few entities around the written one. liftedlists.go and patternpaths.go have the rules.
 
-// Clashes returns a catalog.Options.Clashes.
-func Clashes(plugins *pluginset.Set) func(reject.Retained) reject.Clashes {
-	return func(retained reject.Retained) reject.Clashes {
-		return &clashes{
-			plugins:  plugins,
-			retained: retained,
-			written:  map[string]bool{},
-			routes:   map[string]*routeOutline{},
-			backends: map[string][]string{},
-			configs:  map[configName]*summary{},
-			guards:   map[string][]*chain.Config[struct{}]{},
-		}
+// Clashes is a catalog.Options.Clashes.
+func Clashes(plugins *pluginset.Set, retained reject.Retained) reject.Clashes {
+	return &clashes{
+		plugins:  plugins,
+		retained: retained,
+		written:  map[string]bool{},
+		routes:   map[string]*routeOutline{},
+		backends: map[string][]string{},
+		configs:  map[configName]*summary{},
+		guards:   map[string][]*chain.Config[struct{}]{},
 	}
 }
 

@@ -42,7 +42,7 @@ var (
 
 // noteList records a config of a plugin in keptLists.
 func (c *clashes) noteList(out, stored schema.Object) reject.Verdict {
-	if _, isKept := keptLists[schema.GetString(out, "name")]; !isKept {
+	if _, isKept := keptLists[c.plugins.Original(schema.GetString(out, "name"))]; !isKept {
 		return nil
 	}
 	own := c.inspectList(out)
@@ -92,7 +92,7 @@ func (c *clashes) findLiftedList(own, before *summary) (*reject.Mistake, error) 
 		}
 	}
 
-	kept := keptLists[own.name]
+	kept := keptLists[c.plugins.Original(own.name)]
 	for _, at := range places {
 		broader, err := c.runsWithout(own, at)
 		if err != nil {
@@ -103,7 +103,7 @@ func (c *clashes) findLiftedList(own, before *summary) (*reject.Mistake, error) 
 		}
 
 		message := fmt.Sprintf("this config runs in place of %s, %s", describeScope(broader), kept.effect)
-		m := refusal{finding: finding{replacedDenial, message}, path: kept.field}.asMistake(kept.fix)
+		m := refusal{finding: finding{replacedDenial, message}, path: kept.field}.asMistake(withCloneOffer(kept.fix, own.config.Plugin))
 		m.OtherPlugin = broader.id
 		return &m, nil
 	}

@@ -42,34 +42,32 @@ func (s *summary) omits(f finding) bool {
 	return slices.ContainsFunc(s.refusals, func(r refusal) bool { return r.isOmission && r.finding == f })
 }
 
-// Mistakes returns a catalog.Options.Mistakes. The tag that silences a check also lets its findings pass.
-func Mistakes(plugins *pluginset.Set) func(*entity.Def, schema.Object, string) []reject.Mistake {
-	return func(def *entity.Def, o schema.Object, proof string) (list []reject.Mistake) {
-		if o["enabled"] == false {
-			return nil
-		}
-
-		var s summary
-		g := guardsOf(plugins, def, o)
-		g.proof = proof // the catalog also knows those of custom plugins
-		if def.Kind() == kindPlugins || (g.isCredential && hasOddNameIn(def.Schema, o)) {
-			s.applyRules(def.Schema, o, g)
-		}
-		if source := schema.GetString(o, "condition"); source != "" && def.Kind() == kindPlugins {
-			s.reportMistakes("condition", condition.ReviewCondition(source))
-		}
-		if def.Kind() == kindRoutes {
-			s.inspectComparisons(o)
-		}
-		s.inspectSecrets(def.Schema, o, g)
-
-		for _, r := range s.refusals {
-			if !allows(o, r.check) {
-				list = append(list, r.asMistake(cmp.Or(s.fixes[r.finding], checks[r.check].fix)))
-			}
-		}
-		return list
+// Mistakes is a catalog.Options.Mistakes. The tag that silences a check also lets its findings pass.
+func Mistakes(plugins *pluginset.Set, def *entity.Def, o schema.Object, proof string) (list []reject.Mistake) {
+	if o["enabled"] == false {
+		return nil
 	}
+
+	var s summary
+	g := guardsOf(plugins, def, o)
+	g.proof = proof // the catalog also knows those of custom plugins
+	if def.Kind() == kindPlugins || (g.isCredential && hasOddNameIn(def.Schema, o)) {
+		s.applyRules(def.Schema, o, g)
+	}
+	if source := schema.GetString(o, "condition"); source != "" && def.Kind() == kindPlugins {
+		s.reportMistakes("condition", condition.ReviewCondition(source))
+	}
+	if def.Kind() == kindRoutes {
+		s.inspectComparisons(o)
+	}
+	s.inspectSecrets(def.Schema, o, g)
+
+	for _, r := range s.refusals {
+		if !allows(o, r.check) {
+			list = append(list, r.asMistake(cmp.Or(s.fixes[r.finding], checks[r.check].fix)))
+		}
+	}
+	return list
 }
 
 func (r refusal) asMistake(fix string) reject.Mistake {

@@ -126,9 +126,18 @@ func (q *search) explainReplacement(p *Problem, s *summary) {
 	for i, declared := range s.denials.plugin.Traits.Denials {
 		if s.denials.dropsList(broader.denials, i) {
 			p.Fix = cmp.Or(declared.Fix, p.Fix)
-			p.errorIf(declared.Field == keptLists[s.name].field)
+			p.errorIf(declared.Field == keptLists[q.plugins.Original(s.name)].field)
 		}
 	}
+	p.Fix = withCloneOffer(p.Fix, s.denials.plugin)
+}
+
+// withCloneOffer adds to the fix of a config that replaces another one, if a clone of their plugin would let both run.
+func withCloneOffer(fix string, p *pdk.Plugin) string {
+	if !p.Traits.Cloneable {
+		return fix
+	}
+	return fmt.Sprintf("To run both, clone %s in cloned_plugins, and give one config the clone's name. %s", cmp.Or(p.Traits.CloneOf, p.Name), fix)
 }
 
 // replacedBy returns a broader config whose entries s drops, or nil.

@@ -31,7 +31,7 @@ func (c *Checker) checkEnabled(def *entity.Def, o schema.Object) error {
 	if err != nil || c.o.CheckPlugin == nil {
 		return err
 	}
-	return c.o.CheckPlugin(enabled)
+	return c.o.CheckPlugin(c.o.Plugins, enabled)
 }
 
 // reportRefusal names the fields that err blames. It omits the reasons, which can quote a secret.

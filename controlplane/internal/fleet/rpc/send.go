@@ -32,7 +32,7 @@ func (t *nodeStream) send(session *hub.Session) error {
 		Place:              uint32(greeting.Place),
 		StoreLost:          greeting.StoreLost,
 		DefaultWorkspaceId: t.defaultWorkspaceID,
-		PluginRoles:        t.pluginRoles,
+		PluginRoles:        rolesOf(t.plugins),
 		Nodes:              uint32(t.nodes.Connected()),
 	}
 	if t.replicated {

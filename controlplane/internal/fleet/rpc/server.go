@@ -29,7 +29,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	clusterv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/cluster/v1"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
-	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 )
 
 // Options configures a Server.
@@ -61,7 +61,7 @@ type Options struct {
 	// DefaultWorkspaceID is the ID that the Admin API shows for the default workspace, for the nodes' logs and metrics.
 	DefaultWorkspaceID string
 	// Plugins are those of this control plane. Nodes get their roles.
-	Plugins []*pdk.Plugin
+	Plugins *pluginset.Set
 	// Logger receives the server's logs; nil discards them.
 	Logger hclog.Logger
 }
@@ -128,7 +128,7 @@ func New(o Options) (*Server, error) {
 		log:                o.Logger,
 		watchdog:           newWatchdog(),
 	}
-	s.sync.pluginRoles = rolesOf(o.Plugins)
+	s.sync.plugins = o.Plugins
 	s.sync.usage = o.Usage
 	s.sync.quotaResets = o.QuotaResets
 

@@ -20,6 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/quotareset"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 	configv1 "github.com/sluice-gateway/sluice/proto/gen/sluice/config/v1"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 )
 
 // Protocol is the version of the stream protocol.
@@ -75,7 +76,7 @@ type syncService struct {
 	members            Members // nil if joining is disabled
 	version            string
 	defaultWorkspaceID string
-	pluginRoles        map[string]configv1.PluginRole
+	plugins            *pluginset.Set
 	log                hclog.Logger
 	watchdog           *watchdog
 	work               sync.WaitGroup // receive loops, answer loops and request handlers

@@ -61,7 +61,8 @@ func Generate(t testing.TB, o Options) schema.Object {
 	t.Helper()
 	pool, err := lua.NewPool(lua.Options{Machines: 1})
 	check(t, err)
-	g := generator{rand.New(rand.NewPCG(o.Seed, 0)), catalog.PluginLoadCheck(plugins.Bundled().Set, pool)}
+	check := catalog.PluginLoadCheck(pool)
+	g := generator{rand.New(rand.NewPCG(o.Seed, 0)), func(config schema.Object) error { return check(plugins.Bundled().Set, config) }}
 
 	document := readSkeleton(t)
 	for _, p := range plugins.All {

@@ -190,9 +190,9 @@ func NewValidatorAndStore(t testing.TB) (validation.Validator, store.Store) {
 		Store:          st,
 		Kinds:          entityKinds,
 		Plugins:        registry,
-		Check:          catalog.PluginLoadCheck(registry, luaPool),
-		Mistakes:       problems.Mistakes(registry),
-		Clashes:        problems.Clashes(registry),
+		Check:          catalog.PluginLoadCheck(luaPool),
+		Mistakes:       problems.Mistakes,
+		Clashes:        problems.Clashes,
 		ProtectManaged: true,
 	})
 	must(t, err)

@@ -24,7 +24,7 @@ func (v *Validator) Mistakes(k *model.Kind, in, out, stored schema.Object) error
 		seen[proof] = secret
 	}
 
-	for _, m := range v.o.Mistakes(k.Def, seen, proof) {
+	for _, m := range v.o.Mistakes(v.o.Plugins, k.Def, seen, proof) {
 		if IsSetAnew(k, m.Field, out, stored) || (m.IsOmission && !v.hadMistake(k, stored, m)) {
 			return m.Violation()
 		}
@@ -36,7 +36,7 @@ func (v *Validator) Mistakes(k *model.Kind, in, out, stored schema.Object) error
 func (v *Validator) hadMistake(k *model.Kind, stored schema.Object, m reject.Mistake) bool {
 	untagged := maps.Clone(stored)
 	delete(untagged, model.FieldTags)
-	return slices.Contains(v.o.Mistakes(k.Def, untagged, k.ProofField(stored)), m)
+	return slices.Contains(v.o.Mistakes(v.o.Plugins, k.Def, untagged, k.ProofField(stored)), m)
 }
 
 // Clashes returns the result of Options.Clashes, or one that finds nothing.
@@ -44,7 +44,7 @@ func (v *Validator) Clashes(retained reject.Retained) reject.Clashes {
 	if v.o.Clashes == nil {
 		return noClashes{}
 	}
-	return v.o.Clashes(retained)
+	return v.o.Clashes(v.o.Plugins, retained)
 }
 
 type noClashes struct{}

@@ -11,16 +11,18 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // Options configures a Validator. The fields are those of catalog.Options.
 type Options struct {
 	Kinds            *entity.Kinds
+	Plugins          *pluginset.Set
 	Dialect          *dialect.Dialect
-	Check            func(plugin schema.Object) error
-	Mistakes         func(def *entity.Def, o schema.Object, proof string) []reject.Mistake
-	Clashes          func(reject.Retained) reject.Clashes
+	Check            func(plugins *pluginset.Set, plugin schema.Object) error
+	Mistakes         func(plugins *pluginset.Set, def *entity.Def, o schema.Object, proof string) []reject.Mistake
+	Clashes          func(*pluginset.Set, reject.Retained) reject.Clashes
 	RequireTLSVerify bool
 	HashAPIKeys      bool
 }
@@ -50,6 +52,14 @@ func (v *Validator) ForPreview() *Validator {
 	return &preview
 }
 
+// With returns a validator for other definitions of plugins.
+func (v *Validator) With(kinds *entity.Kinds, plugins *pluginset.Set) *Validator {
+	other := *v
+	other.o.Kinds = kinds
+	other.o.Plugins = plugins
+	return &other
+}
+
 // WithoutDialect returns a validator with the defaults of Kong 3.9.
 func (v *Validator) WithoutDialect() *Validator {
 	plain := *v
@@ -70,7 +80,7 @@ func (v *Validator) Entity(k *model.Kind, in schema.Object, op schema.Op, stored
 	if v.deferred == nil || !isExpensive(k, in, op, stored) {
 		return validate()
 	}
-	return v.deferred.cachedResultOrQueue(validate, k.Name, int64(op), in, stored)
+	return v.deferred.cachedResultOrQueue(validate, v.definitionsKey(), k.Name, int64(op), in, stored)
 }
 
 // Stored checks that the schema and the data planes still accept an entity.
@@ -88,8 +98,13 @@ func (v *Validator) Stored(k *model.Kind, o schema.Object) error {
 		_, err := compute()
 		return err
 	}
-	_, err := v.deferred.cachedResultOrQueue(compute, k.Name, o)
+	_, err := v.deferred.cachedResultOrQueue(compute, v.definitionsKey(), k.Name, o)
 	return err
+}
+
+// definitionsKey identifies the defined plugins, which may change between two attempts at a write.
+func (v *Validator) definitionsKey() string {
+	return fmt.Sprintf("%x", v.o.Plugins.Defined().Digest())
 }
 
 // Standalone validates a new entity without resolving its references.
@@ -154,7 +169,7 @@ func (v *Validator) checkPluginBuilds(o schema.Object) error {
 	if v.o.Check == nil {
 		return nil
 	}
-	if err := v.o.Check(o); err != nil {
+	if err := v.o.Check(v.o.Plugins, o); err != nil {
 		if violation, ok := errors.AsType[*schema.Violation](err); ok {
 			return violation.Bounded()
 		}
