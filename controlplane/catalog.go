@@ -22,7 +22,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/match/condition"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
 	"github.com/sluice-gateway/sluice/shared/plugins"
-	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/process/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -102,9 +101,12 @@ func (c *ControlPlane) loadPlugins(ctx context.Context) error {
 	}
 
 	// From here on, the registry and the kinds also have the plugins that the store's newest revision defines.
-	c.definer = pluginset.NewDefiner(registry.Set, enabled.LoadUploaded)
-	defining := &definitions.Store{Store: c.store, Definer: c.definer}
+	defining, err := definitions.NewStore(c.store, registry.Set, enabled.LoadUploaded)
+	if err != nil {
+		return err
+	}
 	c.store = defining
+	c.definer = defining.Definer
 	c.registry = registry.Following(defining.Current)
 
 	c.kinds = entity.NewKinds(entity.Options{
@@ -121,10 +123,8 @@ func (c *ControlPlane) loadPlugins(ctx context.Context) error {
 	})
 	enabled.ExplainMissing(c.kinds)
 	c.skew.Checker = skew.NewChecker(c.kinds, enabled.Following(defining.Current).Set)
-
-	defining.Plugins = c.registry.Set
 	defining.Kinds = c.kinds
-	return defining.Refresh()
+	return nil
 }
 
 // prepareWrites opens what a write passes through: the memo of password hashes, the audit log and the check of plugins.

@@ -100,6 +100,12 @@ func (w *costWalk) walkEdits() {
 	w.flat(`POST /routes/r0/plugins {"name":"rate-limiting","config":{"minute":1},"partials":[{"name":"redis"}]}`)
 	w.lists(1, "/partials/redis/links")
 
+	w.grows("the configs that have the name must fit the definition",
+		`POST /cloned-plugins {"name":"second-acl","ref":"acl"}`,
+		`POST /custom-plugins {"name":"uploaded","schema":"return {fields = {}}","handler":"return {PRIORITY = 1}"}`,
+	)
+	w.flat(`POST /routes/r0/plugins {"name":"uploaded"}`)
+
 	const target = "PUT /upstreams/u0/targets/127.0.0.1:80"
 	w.flat(target+"/unhealthy", target+"/healthy", target+"/127.0.0.1/unhealthy", target+"/127.0.0.1/healthy")
 

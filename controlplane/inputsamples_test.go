@@ -58,6 +58,8 @@ func inputSubjects(t *testing.T) (all []inputSubject, parents string) {
 		"consumers":        `"username":"s"`,
 		"partials":         `"type":"redis-ee","config":{}`,
 		"plugins":          `"name":"ip-restriction","config":{"deny":["192.0.2.1"]}`,
+		"custom_plugins":   `"schema":"return {fields = {}}","handler":"return {PRIORITY = 1}"`,
+		"cloned_plugins":   `"ref":"acl"`,
 		"vaults":           `"name":"env"`,
 		"vault hcv":        `"token":"t"`,
 		"degraphql_routes": `"uri":"/s","query":"{a}"`,

@@ -155,6 +155,9 @@ func TestOpenAPI(t *testing.T) {
 	c.do("POST", "/plugins", `{"name":"rate-limiting","config":{"minute":5,"redis_host":"h"}}`, 201)
 	c.do("POST", "/services/s/plugins", `{"name":"key-auth"}`, 201)
 	c.do("POST", "/routes/r/plugins", `{"name":"request-transformer","config":{"add":{"headers":["a:b"]}}}`, 201)
+	c.do("POST", "/cloned-plugins", `{"name":"second-key","ref":"key-auth"}`, 201)
+	c.do("POST", "/custom-plugins", `{"name":"uploaded","schema":"return {fields = {}}","handler":"return {PRIORITY = 1}"}`, 201)
+	c.do("POST", "/plugins", `{"name":"second-key","config":{"key_names":["k"]}}`, 201)
 	c.do("GET", "/plugins", "", 200)
 
 	c.do("POST", "/vaults", `{"name":"env","prefix":"my-env","config":{"prefix":"X_"}}`, 201)

@@ -20,6 +20,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -54,7 +55,7 @@ func newFixture(t *testing.T) *fixture {
 	})
 	w.Catalog, err = catalog.New(t.Context(), catalog.Options{
 		Store: st, Kinds: w.kinds, Plugins: plugins.Bundled().Set, Now: func() time.Time { return w.clock },
-		Check: func(o schema.Object) error {
+		Check: func(_ *pluginset.Set, o schema.Object) error {
 			if o["instance_name"] == "unloadable" {
 				return errors.New("can't be loaded")
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative/configtest"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/definitions"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
@@ -74,15 +75,19 @@ func (g *gateway) setHashing(on bool) {
 func (g *gateway) restart(o catalog.Options) {
 	g.options = o
 	o.HashAPIKeys = g.hashKeys
-	o.Store = g.store
-	o.Plugins = plugins.Bundled().Set
+	defining, err := definitions.NewStore(g.store, plugins.Bundled().Set, plugins.Bundled().LoadUploaded)
+	g.check(err)
 	if o.Kinds == nil {
-		o.Kinds = configtest.Kinds()
+		o.Kinds = configtest.Kinds().WithPlugins(defining.Plugins.Schema)
 	}
+	defining.Kinds = o.Kinds
+	o.Store = defining
+	o.Plugins = defining.Plugins
+	o.Definer = defining.Definer
 	c, err := catalog.New(g.t.Context(), o)
 	g.check(err)
 	g.c = c
-	g.Service = declarative.New(declarative.Options{Plugins: plugins.Bundled().Set, Catalog: c, Kinds: o.Kinds})
+	g.Service = declarative.New(declarative.Options{Plugins: o.Plugins, Definer: o.Definer, Catalog: c, Kinds: o.Kinds})
 }
 
 func (g *gateway) check(err error) {

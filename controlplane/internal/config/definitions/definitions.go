@@ -15,6 +15,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 )
 
@@ -79,18 +80,25 @@ func Declared(each func(kind string, fn func(i int, body []byte) error) error) (
 }
 
 // Store is a store that knows the definitions of its newest revision, and checks each write that changes them.
-// Set its fields before the first call.
 type Store struct {
 	store.Store
 
 	Definer *pluginset.Definer
-	// Plugins and Kinds are those of the control plane.
+	// Plugins has the installed plugins, and those of the newest revision.
 	Plugins *pluginset.Set
-	Kinds   *entity.Kinds
+	// Kinds must be set before the first write.
+	Kinds *entity.Kinds
 
 	// mu serializes the writers of newest.
 	mu     sync.Mutex
 	newest atomic.Pointer[revision]
+}
+
+// NewStore wraps a store. The other arguments are those of pluginset.NewDefiner.
+func NewStore(st store.Store, installed *pluginset.Set, loadLua func(*entity.CustomPlugin) (*pdk.Plugin, error)) (*Store, error) {
+	s := &Store{Store: st, Definer: pluginset.NewDefiner(installed, loadLua)}
+	s.Plugins = installed.Following(s.Current)
+	return s, s.refresh()
 }
 
 type revision struct {
@@ -137,8 +145,8 @@ func (s *Store) following(fn func(store.Tx) error) func(store.Tx) error {
 	}
 }
 
-// Refresh makes the definitions of the newest revision that this process has seen current.
-func (s *Store) Refresh() error { return s.ViewCached(func(store.Tx) error { return nil }) }
+// refresh makes the definitions of the newest revision that this process has seen current.
+func (s *Store) refresh() error { return s.ViewCached(func(store.Tx) error { return nil }) }
 
 // View implements store.Store.
 func (s *Store) View(ctx context.Context, fn func(store.Tx) error) error {
@@ -192,7 +200,7 @@ func (w *write) run(ctx context.Context, tx store.Tx, fn func() error) error {
 // end makes what the write has committed current, before its client gets a response.
 func (w *write) end(p store.Position, err error) (store.Position, error) {
 	if err == nil && w.hasChanged {
-		_ = w.s.Refresh() // the write has succeeded, and the next transaction tries again
+		_ = w.s.refresh() // the write has succeeded, and the next transaction tries again
 	}
 	return p, err
 }

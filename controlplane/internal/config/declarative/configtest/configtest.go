@@ -61,12 +61,18 @@ func Generate(t testing.TB, o Options) schema.Object {
 	t.Helper()
 	pool, err := lua.NewPool(lua.Options{Machines: 1})
 	check(t, err)
-	check := catalog.PluginLoadCheck(pool)
-	g := generator{rand.New(rand.NewPCG(o.Seed, 0)), func(config schema.Object) error { return check(plugins.Bundled().Set, config) }}
+	builds := catalog.PluginLoadCheck(pool)
+	g := generator{rand.New(rand.NewPCG(o.Seed, 0)), func(config schema.Object) error { return builds(plugins.Bundled().Set, config) }}
 
 	document := readSkeleton(t)
 	for _, p := range plugins.All {
 		document["plugins"] = append(document["plugins"].([]any), g.plugin(t, p.Name))
+	}
+	if o.Workspace == "" { // only such a document has the definitions
+		document["plugins"] = append(document["plugins"].([]any),
+			schema.Object{"name": "uploaded", "route": "orders", "config": schema.Object{"text": "007"}},
+			schema.Object{"name": "second-limit", "route": "fees", "config": schema.Object{"hour": 9}, "partials": []any{schema.Object{"name": "cache"}}},
+		)
 	}
 
 	for _, def := range Kinds().All() {

@@ -31,6 +31,12 @@ consumers:
 consumer_groups: [{name: gold}]
 consumer_group_consumers: [{consumer: alice, consumer_group: gold}]
 consumer_group_plugins: [{consumer_group: gold, config: {limit: [5], window_size: [60]}}]
+custom_plugins:
+  - name: uploaded
+    schema: |
+      return {fields = {{config = {type = "record", fields = {{text = {type = "string", default = "a"}}, {size = {type = "integer"}}}}}}}
+    handler: "return {PRIORITY = 1}\n"
+cloned_plugins: [{name: second-limit, ref: rate-limiting}]
 partials: [{name: cache, type: redis-ce, config: {host: redis.test}}]
 plugins:
   - {name: rate-limiting, instance_name: fees, route: fees, config: {minute: 5}, partials: [{name: cache}]}

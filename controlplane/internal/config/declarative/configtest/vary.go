@@ -14,7 +14,8 @@ import (
 const attempts = 8
 
 // linkedFields are valid only together with other entities or fields, so they keep the values of the skeleton.
-var linkedFields = strings.Fields("name type snis certificates ca_certificates listeners partials ordering condition expression protocol rsa_public_key")
+var linkedFields = strings.Fields(`name type snis certificates ca_certificates listeners partials ordering condition expression protocol rsa_public_key
+	schema handler role ref`)
 
 // awkwardTexts need care in YAML, templates or JSON.
 var awkwardTexts = []any{"a", "x-b", "/c", "no", "null", "1e3", "007", "k: v", "#d", " e ", "f\ng\n", "é\u2028", "${{ h }}", "'\"", "10.0.0.1", "", "~"}
