@@ -5,9 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 )
 
 func TestLockoutOfPartsOfRoutes(t *testing.T) {
@@ -96,50 +93,15 @@ func TestLockoutByCredentialsInUse(t *testing.T) {
 	check("bob@orders: its jwt credential is changed", `PATCH /consumers/bob/jwt/jb {"algorithm":"HS512"}`)
 }
 
-func TestLockoutIsClearOnlyWithoutGaps(t *testing.T) {
-	served := func(s *shop, status uint32, slice func([]traffic.Cell) traffic.Slice, path string) {
-		cell := traffic.Cell{Key: traffic.Key{Route: s.idAt(path).String()}, Statuses: []traffic.Count{{Of: status, N: 50}}}
-		one := slice([]traffic.Cell{cell})
-		one.Sequence = 1
-		s.traffic.Add("n", "n/a", []traffic.Slice{one})
-	}
-	ofRoute := func(cells []traffic.Cell) traffic.Slice { return traffic.Slice{Cells: cells} }
-	ofConsumer := func(cells []traffic.Cell) traffic.Slice { return traffic.Slice{Consumers: cells} }
-	const allClear, pending = "No recorded caller would be refused.", "Recent calls are not in the record yet."
+// The record may lack a caller, such as one that a file has renamed, so a review without callers must not read as an all-clear.
+func TestLockoutWithoutCallersPromisesNothing(t *testing.T) {
+	s := openShop(t)
+	s.write("DELETE /consumers/bob", `POST /consumers {"username":"robert"}`, `POST /consumers/robert/key-auth {"key":"b"}`)
 
-	for name, test := range map[string]struct {
-		setup func(s *shop)
-		want  string
-	}{
-		"no gap":                 {func(*shop) {}, allClear},
-		"later calls":            {func(s *shop) { served(s, 200, ofRoute, "/routes/orders") }, pending},
-		"later calls of alice":   {func(s *shop) { served(s, 200, ofConsumer, "/consumers/alice") }, pending},
-		"later refusals":         {func(s *shop) { served(s, 401, ofRoute, "/routes/orders") }, allClear},
-		"calls of another route": {func(s *shop) { served(s, 200, ofRoute, "/routes/stock") }, allClear},
-		"recorded calls": {func(s *shop) {
-			served(s, 200, ofRoute, "/routes/orders")
-			s.record.calls[0].LastCall = time.Now().Unix()
-		}, allClear},
-		"an old node":    {func(s *shop) { s.nodes.nodes = []*nodelist.NodeInfo{{State: nodelist.Applied}} }, "A connected node does not record"},
-		"a gone node":    {func(s *shop) { s.nodes.nodes = []*nodelist.NodeInfo{{State: nodelist.Away}} }, allClear},
-		"a new route":    {func(s *shop) { s.record.coverage.Since -= 3600 }, "Route orders exists only since"},
-		"a new consumer": {func(s *shop) { s.record.coverage.Since -= 3600 }, "Consumer alice exists only since"},
-		"a gone caller":  {func(s *shop) { s.write("DELETE /consumers/bob") }, "renamed without their ID"},
-		"a full record":  {func(s *shop) { s.record.coverage.Full = true }, "The record is full"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := openShop(t)
-			s.record.coverage.Since = time.Now().Unix()
-			test.setup(s)
-
-			r := s.dryRun(`PATCH /plugins/`+aclID+` {"config":{"allow":["gold","silver"],"hide_groups_header":true}}`,
-				`POST /consumers/alice/acls {"group":"silver"}`, `DELETE /consumers/alice/acls/gold`)
-			text := strings.Join(r.Lines(time.Now()), "\n")
-			if !strings.Contains(text, test.want) || r.Clear != (test.want == allClear) {
-				t.Errorf("got %q and clear %t, want %q", text, r.Clear, test.want)
-			}
-		})
+	r := s.dryRun(`PATCH /plugins/` + aclID + ` {"config":{"allow":["gold"]}}`)
+	const want = "Calls are recorded since 2023-11-14 22:13 UTC; the last minute may be missing."
+	if got := strings.Join(r.Lines(time.Now()), "\n"); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/lockout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/traffic"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
 )
 
@@ -67,22 +66,16 @@ func withProblems(o *admin.Options) {
 type shop struct {
 	*tenants
 
-	record  *fakeRecord
-	traffic *traffic.Store
-	nodes   *fakeFleet
+	record *fakeRecord
 }
 
 func newShop(t *testing.T) *shop {
 	t.Helper()
 	record := &fakeRecord{lastUses: map[uuid.UUID]int64{}, coverage: usage.Coverage{Since: 1_700_000_000}}
-	s := &shop{record: record, traffic: traffic.New(traffic.Options{})}
-	s.tenants = newTenants(t, func(o *admin.Options) {
+	return &shop{record: record, tenants: newTenants(t, func(o *admin.Options) {
 		withProblems(o)
 		o.Usage.Ledger = record
-		o.Traffic = s.traffic
-		s.nodes = o.Fleet.(*fakeFleet)
-	})
-	return s
+	})}
 }
 
 // write sends requests that must succeed.

@@ -11,7 +11,6 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/batch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/lockout"
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/problems"
-	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/nodelist"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/impact"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
@@ -173,17 +172,8 @@ func newJudge(o *Options) *lockout.Judge {
 		Plugins:  o.Plugins,
 		Callers:  o.Usage.Ledger,
 		LastUses: o.Usage.Ledger.LastUses,
-		Activity: func() lockout.Activity { return activityOf(o) },
 		Logger:   o.Logger,
 	})
-}
-
-func activityOf(o *Options) (a lockout.Activity) {
-	if o.Traffic != nil {
-		a.Served = o.Traffic.LastServed()
-	}
-	a.HasUnrecordedNode = slices.ContainsFunc(o.Fleet.Nodes(), func(n *nodelist.NodeInfo) bool { return n.Connected() && !n.RecordsCallers })
-	return a
 }
 
 // prependWarnings puts lines before the other warnings, so that the limit never drops them.

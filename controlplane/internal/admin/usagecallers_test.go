@@ -86,7 +86,7 @@ func TestListsOfCallsFollowPermissionsAndWorkspaces(t *testing.T) {
 
 	later := time.Now().Unix() + 60
 	g.wantStatus(201, g.root, fmt.Sprintf(`POST /routes {"name":"young","paths":["/young"],"created_at":%d}`, later))
-	g.wantStatus(200, g.root, "GET /routes/young/callers").wantBody(fmt.Sprintf(`"exists_since":%d`, later))
+	g.wantStatus(200, g.root, "GET /routes/young/callers").wantBody(fmt.Sprintf(`"recorded_since":%d`, later))
 	g.wantStatus(404, g.root, "GET /elsewhere"+callers, "GET /elsewhere"+routes, "GET /routes/old/callers")
 	g.wantStatus(400, g.root, "GET "+callers+"?offset=x", "GET "+callers+"?size=0", "GET "+routes+"?month=2027-01")
 	g.wantStatus(200, g.root, "GET /elsewhere/routes/foreign/callers").wantBody(`"data":[]`)

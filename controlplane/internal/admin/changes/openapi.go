@@ -43,7 +43,7 @@ func lockoutSchema() openapi.Schema {
 		"refused has those who lose all of a route, and may_be_refused those who lose a part of it. A null consumer stands for anonymous callers. " +
 		"A cause is route_deleted, route_narrowed, service_disabled, no_service, consumer_deleted, credential_removed, no_credential, " +
 		"not_allowed or terminated. unjudged names the guards that may refuse others. " +
-		"clear means that no recorded caller would be refused, and that no other member casts doubt on that."
+		"Empty lists do not prove that nobody is refused: the record may lack calls before recorded_since, and those of the last minute."
 	return openapi.Named("lockout", s)
 }
 

@@ -136,13 +136,10 @@ func (a *api) pageOfCalls(c *rest.Call, list callList) (rest.Response, error) {
 		return rest.Response{}, err
 	}
 
-	body := schema.Object{"data": data, "next": nil, "recorded_since": nil, "exists_since": nil, "full": coverage.Full}
+	body := schema.Object{"data": data, "next": nil, "recorded_since": nil, "full": coverage.Full}
 	createdAt, _ := list.of["created_at"].(int64)
 	if coverage.Since != 0 {
-		body["recorded_since"] = max(coverage.Since, createdAt)
-	}
-	if coverage.Since != 0 && createdAt > coverage.Since {
-		body["exists_since"] = createdAt
+		body["recorded_since"] = max(coverage.Since, createdAt) // it may have had calls under another ID
 	}
 	if end < len(rows) {
 		body["offset"] = strconv.Itoa(end)

@@ -80,14 +80,9 @@ func Operations() openapi.Operations {
 // callsSchema returns a page of calls, whose rows also have the given members.
 func callsSchema(members openapi.Members) openapi.Schema {
 	row := openapi.Extend(openapi.Object(openapi.Members{"last_call_at": openapi.Integer, "calls": openapi.Integer}), members)
-	page := openapi.Extend(openapi.Page(row), openapi.Members{
-		"recorded_since": openapi.Nullable(openapi.Integer),
-		"exists_since":   openapi.Nullable(openapi.Integer),
-		"full":           openapi.Boolean,
-	})
+	page := openapi.Extend(openapi.Page(row), openapi.Members{"recorded_since": openapi.Nullable(openapi.Integer), "full": openapi.Boolean})
 	page["description"] = "The calls of the last 35 days, the latest first. calls is approximate. A null consumer stands for requests without one. " +
-		"Calls before recorded_since may be missing, and it is null until any call is recorded. full means that the record has dropped callers at its limit. " +
-		"exists_since is set if the route or consumer is younger than the record, which has no calls under an earlier ID."
+		"Calls before recorded_since may be missing, and it is null until any call is recorded. full means that the record has dropped callers at its limit."
 	return page
 }
 

@@ -21,8 +21,6 @@ type callPage struct {
 	Offset string
 	Since  int64 `json:"recorded_since"`
 	Full   bool
-	// ExistsSince is 0 unless the route or consumer is younger than the record.
-	ExistsSince int64 `json:"exists_since"`
 }
 
 // ListCallers prints a page of the consumers that a route has served.
@@ -85,9 +83,6 @@ func (p *callPage) heading(title string) string {
 	}
 	if p.Since == 0 {
 		return title + " (no call has been recorded yet)"
-	}
-	if p.ExistsSince != 0 {
-		return fmt.Sprintf("%s (it exists only since %s)", title, formatTime(p.ExistsSince))
 	}
 	return fmt.Sprintf("%s (recorded since %s)", title, formatTime(p.Since))
 }

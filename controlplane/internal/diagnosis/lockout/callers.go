@@ -45,11 +45,7 @@ func (t *trial) judgeCaller(x *pdk.Exchange, j *journey, caller usage.Caller) {
 	var c client
 	if caller.Consumer != uuid.Nil() {
 		c.consumer = j.route.places[0].view.consumer(caller.Consumer.String())
-		if c.consumer == nil {
-			t.findings.noteGoneCaller(j.route.WorkspaceID)
-			return
-		}
-		if c.consumer.WorkspaceID != j.route.WorkspaceID {
+		if c.consumer == nil || c.consumer.WorkspaceID != j.route.WorkspaceID {
 			return
 		}
 	}

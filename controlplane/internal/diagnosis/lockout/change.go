@@ -248,6 +248,4 @@ func textAt(body []byte, path string) string { return gjson.GetBytes(body, path)
 
 func parentOf(body []byte, field string) string { return textAt(body, field+".id") }
 
-func createdAt(body []byte) int64 { return gjson.GetBytes(body, "created_at").Int() }
-
 func workspaceOf(body []byte) string { return textAt(body, schema.WorkspaceID) }

@@ -48,10 +48,7 @@ type findings struct {
 	// refusing has the places whose unjudged guards have been noted.
 	refusing map[*place]bool
 
-	newcomers []Newcomer
-
-	narrows, isRestricted, isIncomplete                bool
-	hasPendingCalls, hasUnrecordedNode, hasGoneCallers bool
+	narrows, isRestricted, isIncomplete bool
 }
 
 // tally counts findings, and keeps the first ones.
@@ -186,14 +183,9 @@ func (f *findings) report(coverage usage.Coverage) *Report {
 	r.RecordFull = coverage.Full
 	r.Restricted = f.isRestricted
 	r.Incomplete = f.isIncomplete
-	r.PendingCalls = f.hasPendingCalls
-	r.UnrecordedNode = f.hasUnrecordedNode
-	r.GoneCallers = f.hasGoneCallers
 	if coverage.Since != 0 {
 		r.RecordedSince = &coverage.Since
 	}
-
-	r.Newcomers = append(r.Newcomers, f.newcomers...)
 
 	for _, t := range f.takeovers {
 		r.Takeovers = append(r.Takeovers, *t)
@@ -211,8 +203,6 @@ func (f *findings) report(coverage usage.Coverage) *Report {
 		slices.SortFunc(routes, compareRoutes)
 		r.Unjudged = append(r.Unjudged, Unjudged{Guard: guard, Routes: routes[:min(len(routes), maxRoutes)], Total: len(routes)})
 	}
-
-	r.Clear = r.isClear()
 	return r
 }
 

@@ -49,7 +49,6 @@ type Options struct {
 	Callers usage.CallerReader
 	// LastUses is that of a usage.Ledger.
 	LastUses func(ctx context.Context, consumer uuid.UUID) (map[uuid.UUID]int64, error)
-	Activity func() Activity
 	Logger   hclog.Logger
 }
 
@@ -188,9 +187,6 @@ func (t *trial) run(ctx context.Context) error {
 
 	callers, err := t.readCallers(ctx, s)
 	if err != nil {
-		return err
-	}
-	if err := t.noteGaps(s, callers); err != nil {
 		return err
 	}
 

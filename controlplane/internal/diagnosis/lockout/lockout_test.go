@@ -70,7 +70,7 @@ func TestLines(t *testing.T) {
   ... and 1,200 more
 Route v2 takes the requests of v1, last called 6 minutes ago.
 Cannot be judged: opa on orders and 2 more routes.
-Calls are recorded since 2027-01-07 12:00 UTC. The record is full, and may lack callers.`
+Calls are recorded since 2027-01-07 12:00 UTC; the last minute may be missing. The record is full, and may lack callers.`
 	if diff := cmp.Diff(want, strings.Join(r.Lines(now), "\n")); diff != "" {
 		t.Errorf("Lines() (-want +got):\n%s", diff)
 	}

@@ -1,6 +1,6 @@
 package lockout
 
-// Report says whom a change would refuse.
+// Report says whom a change would refuse. Empty lists do not prove that it refuses nobody, because the record may lack callers.
 type Report struct {
 	// Refused has the callers who lose all of a route. MayBeRefused has those who lose a part of it, or a credential that
 	// they seem to have replaced: the record does not say which requests they send.
@@ -9,17 +9,6 @@ type Report struct {
 	// Takeovers has the first routes with callers whose requests all go to another route.
 	Takeovers []Takeover `json:"takeovers"`
 	Unjudged  []Unjudged `json:"unjudged"`
-
-	// Clear means that no recorded caller would be refused, and that no other member casts doubt on that.
-	Clear bool `json:"clear"`
-	// Newcomers has the newest of the judged routes and consumers that are younger than the record.
-	Newcomers []Newcomer `json:"newcomers"`
-	// GoneCallers means that the routes have calls of consumers that are deleted, perhaps by a rename.
-	GoneCallers bool `json:"gone_callers"`
-	// PendingCalls means that the traffic metrics show later calls than the record.
-	PendingCalls bool `json:"pending_calls"`
-	// UnrecordedNode means that a connected node does not report its callers.
-	UnrecordedNode bool `json:"unrecorded_node"`
 
 	// RecordedSince is a Unix time, or nil if no call has been recorded.
 	RecordedSince *int64 `json:"recorded_since"`
@@ -97,14 +86,6 @@ type Takeover struct {
 	LastCallAt int64 `json:"last_call_at"`
 }
 
-// Newcomer is a route or a consumer whose calls are recorded only since its creation. It may have had another ID before.
-type Newcomer struct {
-	// Either Route or Consumer is nil.
-	Route     *Route    `json:"route"`
-	Consumer  *Consumer `json:"consumer"`
-	CreatedAt int64     `json:"created_at"`
-}
-
 // Unjudged is a guard that may refuse more callers.
 type Unjudged struct {
 	// Guard is the name of a plugin, RouteConditions or CatchAllCallers.
@@ -126,7 +107,6 @@ func newReport() *Report {
 		MayBeRefused: List{Callers: []Caller{}},
 		Takeovers:    []Takeover{},
 		Unjudged:     []Unjudged{},
-		Newcomers:    []Newcomer{},
 	}
 }
 

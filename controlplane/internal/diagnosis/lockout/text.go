@@ -36,28 +36,12 @@ func (r *Report) Lines(now time.Time) (lines []string) {
 // coverage says how far the lists can be trusted.
 func (r *Report) coverage() string {
 	var sentences []string
-	if r.Clear {
-		sentences = append(sentences, "No recorded caller would be refused.")
-	}
-
 	if r.RecordedSince != nil {
-		sentences = append(sentences, "Calls are recorded since "+formatTime(*r.RecordedSince)+".")
+		sentences = append(sentences, "Calls are recorded since "+formatTime(*r.RecordedSince)+"; the last minute may be missing.")
 	} else if !r.Incomplete {
 		sentences = append(sentences, "This narrows access, and no calls are recorded yet.")
 	}
 
-	for _, n := range r.Newcomers {
-		sentences = append(sentences, n.label()+" exists only since "+formatTime(n.CreatedAt)+".")
-	}
-	if r.GoneCallers {
-		sentences = append(sentences, "Callers that were deleted, or renamed without their ID, are not judged.")
-	}
-	if r.PendingCalls {
-		sentences = append(sentences, "Recent calls are not in the record yet.")
-	}
-	if r.UnrecordedNode {
-		sentences = append(sentences, "A connected node does not record its calls.")
-	}
 	if r.RecordFull {
 		sentences = append(sentences, "The record is full, and may lack callers.")
 	}
@@ -149,13 +133,6 @@ func (r Route) label() string {
 		return name
 	}
 	return r.Workspace + "/" + name
-}
-
-func (n Newcomer) label() string {
-	if n.Route != nil {
-		return "Route " + n.Route.label()
-	}
-	return "Consumer " + n.Consumer.label()
 }
 
 func formatTime(at int64) string { return time.Unix(at, 0).UTC().Format("2006-01-02 15:04 MST") }

@@ -45,4 +45,4 @@ export interface Calls {
 }
 
 /** How complete a list of Calls is. */
-export interface Coverage { recorded_since: number | null, exists_since: number | null, full: boolean }
+export interface Coverage { recorded_since: number | null, full: boolean }

@@ -63,13 +63,6 @@ export interface Lockout {
   may_be_refused: LockoutList
   takeovers: Array<{ route: LockoutRoute, taken_by: LockoutRoute, last_call_at: number }>
   unjudged: Array<{ guard: string, routes: LockoutRoute[], total: number }>
-  /** No recorded caller would be refused, and no other member casts doubt on that. */
-  clear: boolean
-  /** Judged routes and consumers that are younger than the record. */
-  newcomers: Array<{ route: LockoutRoute | null, consumer: LockoutCaller['consumer'], created_at: number }>
-  gone_callers: boolean
-  pending_calls: boolean
-  unrecorded_node: boolean
   recorded_since: number | null
   record_full: boolean
   restricted: boolean

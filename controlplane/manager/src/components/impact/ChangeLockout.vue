@@ -20,7 +20,7 @@ function subjectOf({ consumers, anonymous }: LockoutList) {
 }
 
 const routeOf = ({ id, name, workspace }: LockoutRoute) => `${workspace === 'default' ? '' : `${workspace}/`}${name ?? id}`
-const consumerOf = ({ consumer }: Pick<LockoutCaller, 'consumer'>) =>
+const consumerOf = ({ consumer }: LockoutCaller) =>
   consumer ? consumer.username ?? consumer.custom_id ?? consumer.id : 'Anonymous callers'
 const callsOf = ({ calls }: LockoutCaller) => calls < 100 ? plural(calls, 'call') : `about ${plural(Number(calls.toPrecision(2)), 'call')}`
 const routesOf = (routes: LockoutRoute[], total: number) =>
@@ -29,7 +29,7 @@ const routesOf = (routes: LockoutRoute[], total: number) =>
 
 <template>
   <KAlert
-    :appearance="lists.length ? 'danger' : lockout.clear ? 'info' : 'warning'"
+    :appearance="lists.length ? 'danger' : 'warning'"
     class="lockout"
     data-testid="change-lockout"
   >
@@ -65,18 +65,8 @@ const routesOf = (routes: LockoutRoute[], total: number) =>
         Cannot be judged: {{ guard }} on {{ routesOf(routes, total) }}.
       </p>
       <p>
-        <template v-if="lockout.clear">No recorded caller would be refused. </template>
-        <template v-if="lockout.recorded_since">Calls are recorded since {{ moment(lockout.recorded_since) }}. </template>
+        <template v-if="lockout.recorded_since">Calls are recorded since {{ moment(lockout.recorded_since) }}; the last minute may be missing. </template>
         <template v-else-if="!lockout.incomplete">This narrows access, and no calls are recorded yet. </template>
-        <template
-          v-for="one in lockout.newcomers"
-          :key="one.route?.id ?? one.consumer?.id"
-        >
-          {{ one.route ? `Route ${routeOf(one.route)}` : `Consumer ${consumerOf(one)}` }} exists only since {{ moment(one.created_at) }}.
-        </template>
-        <template v-if="lockout.gone_callers">Callers that were deleted, or renamed without their ID, are not judged. </template>
-        <template v-if="lockout.pending_calls">Recent calls are not in the record yet. </template>
-        <template v-if="lockout.unrecorded_node">A connected node does not record its calls. </template>
         <template v-if="lockout.record_full">The record is full, and may lack callers. </template>
         <template v-if="lockout.restricted">Only the consumers whose usage you may read are judged. </template>
         <template v-if="lockout.incomplete">The time ran out before all callers were judged.</template>

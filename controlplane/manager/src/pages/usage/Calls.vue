@@ -68,10 +68,7 @@ const { page, error, paging } = usePages<Calls, Coverage>(() => [path()], { ever
       <p v-else>No calls are recorded.</p>
       <PageButtons v-bind="paging" />
       <p class="sluice-muted">
-        <template v-if="page.exists_since">
-          It exists only since {{ moment(page.exists_since) }}.
-        </template>
-        <template v-else-if="page.recorded_since">
+        <template v-if="page.recorded_since">
           Recorded since {{ moment(page.recorded_since) }}.
         </template>
         Counts are approximate, and a call can take a minute to appear.
