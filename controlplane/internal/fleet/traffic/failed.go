@@ -1,24 +1,22 @@
 package traffic
 
-// EachFailed calls fn with the failed requests of each status. A request fails if it gets a 5xx or an equivalent gRPC
-// error, unless the operator has configured that response. All reports and alerts count these. A rollout's gate also
-// counts configured errors, because the staged change may be what configures them.
+import "github.com/sluice-gateway/sluice/shared/cluster/failures"
+
+// EachFailed calls fn with the failed requests of each status, as package failures defines them. All reports and alerts
+// count these. A rollout's gate also counts configured errors, because the staged change may be what configures them.
 func (c *Cell) EachFailed(fn func(status Count)) {
-	report := func(status uint32) {
-		all := countOf(c.Statuses, status) + countOf(c.Failures, status)
-		if configured := countOf(c.Configured, status); all > configured {
-			fn(Count{status, all - configured})
+	report := func(status, requests uint32) {
+		if n := failures.Count(int(status), requests, countOf(c.Configured, status)); n > 0 {
+			fn(Count{status, n})
 		}
 	}
 
 	for _, status := range c.Statuses {
-		if isServerError(status.Of) {
-			report(status.Of)
-		}
+		report(status.Of, status.N+countOf(c.Failures, status.Of))
 	}
 	for _, failure := range c.Failures {
-		if isServerError(failure.Of) && countOf(c.Statuses, failure.Of) == 0 {
-			report(failure.Of)
+		if countOf(c.Statuses, failure.Of) == 0 {
+			report(failure.Of, failure.N)
 		}
 	}
 }
@@ -28,9 +26,6 @@ func (c *Cell) Failed() (n uint64) {
 	c.EachFailed(func(status Count) { n += uint64(status.N) })
 	return n
 }
-
-// isServerError also takes the class, under which a status without its own counter is stored.
-func isServerError(status uint32) bool { return status == 5 || status/100 == 5 }
 
 func countOf(list []Count, of uint32) (n uint32) {
 	for _, c := range list {

@@ -1,5 +1,7 @@
 package traffic
 
+import "github.com/sluice-gateway/sluice/shared/cluster/failures"
+
 // Tally counts the requests of one service or route.
 type Tally struct {
 	Requests, ClientErrors, ServerErrors uint64
@@ -36,7 +38,7 @@ func (t *Tally) add(step int64, c *Cell) {
 		switch {
 		case status.Of == 4 || status.Of/100 == 4:
 			t.ClientErrors += n
-		case isServerError(status.Of):
+		case failures.IsServerError(int(status.Of)):
 			t.ServerErrors += n
 		}
 	}

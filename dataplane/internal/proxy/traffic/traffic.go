@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-gateway/sluice/dataplane/internal/metering/counters"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/plan"
 	"github.com/sluice-gateway/sluice/dataplane/internal/proxy/respond"
+	"github.com/sluice-gateway/sluice/shared/cluster/failures"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 )
 
@@ -184,9 +185,13 @@ func isFromBackend(x *pdk.Exchange) bool {
 	return false
 }
 
-// HasFailed returns pdk.Ending.Failed. failure is as in Record. The control plane's traffic.Cell.Failed is the sum of it.
+// HasFailed returns pdk.Ending.Failed. failure is as in Record.
 func HasFailed(x *pdk.Exchange, failure int) bool {
-	return max(x.Response.Status, failure)/100 == 5 && !isConfigured(x)
+	var configured uint32
+	if isConfigured(x) {
+		configured = 1
+	}
+	return failures.Count(max(x.Response.Status, failure), 1, configured) > 0
 }
 
 // isConfigured reports whether a response says nothing about the health of its service.
