@@ -54,7 +54,7 @@ var dashboardCases = map[string]dashboardCase{
 			`sluice_dataplane_target_down{` + fastTarget + `}`:                     "0x10",
 		},
 		want: map[string]map[string]float64{
-			"5xx responses":     {"{}": 0},
+			"Failed requests":   {"{}": 0},
 			"Data planes up":    {"{}": 1},
 			"Nodes behind":      {"{}": 0},
 			"Unhealthy targets": {"{}": 0},
@@ -85,6 +85,20 @@ var dashboardCases = map[string]dashboardCase{
 			"Unhealthy targets by upstream": {"{" + slowTarget + "}": 2},
 		},
 	},
+	"a maintenance page, and failures on a current node and an older one": {
+		series: map[string]string{
+			`kong_http_requests_total{instance="n",service="closed",code="503",route="closed"}`:      "0+120x10",
+			`sluice_http_requests_failed_total{instance="n",service="closed",route="closed"}`:        "0x10",
+			`kong_http_requests_total{instance="n",service="shop",code="502",` + ordersRoute + `}`:   "0+60x10",
+			`sluice_http_requests_failed_total{instance="n",service="shop",` + ordersRoute + `}`:     "0+60x10",
+			`kong_http_requests_total{instance="old",service="shop",code="502",` + ordersRoute + `}`: "0+60x10",
+		},
+		want: map[string]map[string]float64{
+			"Failed requests":            {"{}": 0.5},
+			"Failed requests by service": {`{service="closed"}`: 0, `{service="shop"}`: 2},
+			"Failed requests by route":   {"{" + ordersRoute + "}": 1},
+		},
+	},
 	"a slow target and an idle one": {
 		series: map[string]string{
 			`sluice_dataplane_target_requests_total{` + slowTarget + `}`:        "0+60x10",
@@ -101,12 +115,12 @@ var dashboardCases = map[string]dashboardCase{
 			`kong_request_latency_ms_bucket{le="+Inf",` + ordersRoute + `}`:     "0+60x10",
 		},
 		want: map[string]map[string]float64{
-			"Requests by target":     {"{" + slowTarget + "}": 1, "{" + fastTarget + "}": 0},
-			"Errors by target":       {"{" + slowTarget + "}": 0.5},
-			"Mean latency by target": {"{" + slowTarget + "}": 2},
-			"5xx responses":          {"{}": 0.5},
-			"5xx responses by route": {"{" + ordersRoute + "}": 0.5},
-			"p99 latency by route":   {"{" + ordersRoute + "}": 99},
+			"Requests by target":       {"{" + slowTarget + "}": 1, "{" + fastTarget + "}": 0},
+			"Errors by target":         {"{" + slowTarget + "}": 0.5},
+			"Mean latency by target":   {"{" + slowTarget + "}": 2},
+			"Failed requests":          {"{}": 0.5},
+			"Failed requests by route": {"{" + ordersRoute + "}": 0.5},
+			"p99 latency by route":     {"{" + ordersRoute + "}": 99},
 		},
 	},
 }
