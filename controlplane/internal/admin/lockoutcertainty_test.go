@@ -105,6 +105,32 @@ func TestLockoutWithoutCallersPromisesNothing(t *testing.T) {
 	}
 }
 
+// The memberships are listed if the callers have a large share of them, and looked up otherwise.
+func TestLockoutWithFewAndManyMemberships(t *testing.T) {
+	for _, others := range []int{0, 50} {
+		s := openShop(t)
+		s.write(`POST /consumers/expelled/acls {"group":"gold"}`, `POST /consumers/alice/acls {"group":"a"}`, `POST /consumers/expelled/acls {"group":"e"}`,
+			`PUT /consumer_groups/plan {}`, `POST /consumers/bob/consumer_groups {"group":"plan"}`)
+		for i := range others {
+			s.write(fmt.Sprintf(`PUT /consumers/c%d {}`, i), fmt.Sprintf(`POST /consumers/c%d/acls {"group":"a"}`, i),
+				fmt.Sprintf(`POST /consumers/c%d/consumer_groups {"group":"plan"}`, i))
+		}
+
+		allow := func(groups string) string {
+			return `PATCH /plugins/` + aclID + ` {"config":{"include_consumer_groups":true,"allow":[` + groups + `]}}`
+		}
+		for refused, change := range map[string][]string{
+			"alice":    {allow(`"e","plan"`)},
+			"bob":      {allow(`"gold"`)},
+			"expelled": {allow(`"a"`), `POST /consumers/bob/acls {"group":"a"}`},
+		} {
+			if got, want := summarize(s.dryRun(change...)), refused+"@orders: not in the acl's groups"; got != want {
+				t.Errorf("%s among %d others:\ngot  %q\nwant %q", change, others, got, want)
+			}
+		}
+	}
+}
+
 func TestLockoutOfALargeImport(t *testing.T) {
 	s := openShop(t)
 	var consumers []string

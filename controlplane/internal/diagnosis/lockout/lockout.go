@@ -149,6 +149,8 @@ type trial struct {
 	rerouting   *takeover.Rerouting
 	routings    map[string]routing
 	reroutingMu *sync.Mutex
+	// rosters is set while callers are judged.
+	rosters *rosters
 	// before and after are set during a transaction.
 	before, after *world
 	// rotations wait for the last uses of their credentials.
@@ -198,7 +200,7 @@ func (t *trial) run(ctx context.Context) error {
 
 func (t *trial) view(fn func() error) error {
 	return t.o.View(func(tx store.Tx) error {
-		s := newSnapshot(tx, t.o.Plugins, t.outline)
+		s := newSnapshot(tx, t.o.Plugins, t.outline, t.rosters)
 		t.before = newWorld(s, &change{})
 		t.after = newWorld(s, t.change)
 		err := fn()

@@ -24,6 +24,7 @@ func (t *trial) judgeInParts(ctx context.Context, callers []usage.Caller) error 
 		return nil
 	}
 
+	t.rosters = newRosters(ctx, len(callers))
 	count := min(runtime.GOMAXPROCS(0), maxParts, 1+len(callers)/minPart)
 	var parts []*trial
 	var work errgroup.Group

@@ -9,10 +9,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // snapshot is a transaction, with what the worlds before and after a change can share of it.
@@ -27,6 +30,9 @@ type snapshot struct {
 	cache   map[cacheKey]any
 	indexes map[link]bool
 	configs map[string]*config
+	// rosters is nil until the callers are known. ownRosters has its results, which spares its lock.
+	rosters    *rosters
+	ownRosters map[*entity.Def]roster
 }
 
 // cacheKey has the field "id" for an entity itself. use tells the forms of one link apart.
@@ -42,14 +48,16 @@ const (
 	asConfigs
 )
 
-func newSnapshot(tx store.Tx, plugins *pluginset.Set, outline Outline) *snapshot {
+func newSnapshot(tx store.Tx, plugins *pluginset.Set, outline Outline, shared *rosters) *snapshot {
 	return &snapshot{
-		tx:      tx,
-		plugins: plugins,
-		outline: outline,
-		cache:   map[cacheKey]any{},
-		indexes: map[link]bool{},
-		configs: map[string]*config{},
+		tx:         tx,
+		plugins:    plugins,
+		outline:    outline,
+		cache:      map[cacheKey]any{},
+		indexes:    map[link]bool{},
+		configs:    map[string]*config{},
+		rosters:    shared,
+		ownRosters: map[*entity.Def]roster{},
 	}
 }
 
@@ -204,11 +212,19 @@ func (v *view) readConsumer(id string) any {
 	if body == nil {
 		return nil
 	}
-	return consumerIn(id, body)
-}
 
-func consumerIn(id string, body []byte) *entity.Consumer {
-	return &entity.Consumer{ID: id, Username: textAt(body, "username"), CustomID: textAt(body, "custom_id"), WorkspaceID: workspaceOf(body)}
+	c := &entity.Consumer{ID: id}
+	for name, value := range gjson.ParseBytes(body).ForEach {
+		switch name.Str {
+		case "username":
+			c.Username = value.Str
+		case "custom_id":
+			c.CustomID = value.Str
+		case schema.WorkspaceID:
+			c.WorkspaceID = value.Str
+		}
+	}
+	return c
 }
 
 // ByKey implements pdk.View. Of the entities that the change writes, it finds only consumers by their username.
@@ -228,6 +244,12 @@ func (v *view) ByKey(def *entity.Def, field, value string) any {
 // ByForeign implements pdk.View.
 func (v *view) ByForeign(def *entity.Def, field, id string) []any {
 	l := link{def.Kind(), field, id}
+	if _, isChanged := v.change.links[l]; !isChanged {
+		if all := v.rosterOf(def, l); all != nil {
+			return all[parseID(id)]
+		}
+	}
+
 	return cached(v.world, cacheKey{link: l}, func() (list []any) {
 		for _, child := range v.children(l) {
 			if e := v.read(def, child); e != nil {
