@@ -253,7 +253,7 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: p99 latency of {{ $labels.service }} is {{ $value | humanize }} ms
+          summary: p99 latency of {{ $labels.service }} is {{ $value | printf "%.0f" }} ms
           description: Compare kong_kong_latency_ms (time in the gateway) with kong_upstream_latency_ms.
       - alert: SluiceTargetDown
         expr: |
