@@ -49,7 +49,6 @@ type Options struct {
 	Callers usage.CallerReader
 	// LastUses is that of a usage.Ledger.
 	LastUses func(ctx context.Context, consumer uuid.UUID) (map[uuid.UUID]int64, error)
-	Activity func() Activity
 	Logger   hclog.Logger
 }
 
@@ -150,6 +149,8 @@ type trial struct {
 	rerouting   *takeover.Rerouting
 	routings    map[string]routing
 	reroutingMu *sync.Mutex
+	// rosters is set while callers are judged.
+	rosters *rosters
 	// before and after are set during a transaction.
 	before, after *world
 	// rotations wait for the last uses of their credentials.
@@ -190,9 +191,6 @@ func (t *trial) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := t.noteGaps(s, callers); err != nil {
-		return err
-	}
 
 	if err := t.judgeInParts(ctx, callers); err != nil {
 		return err
@@ -202,7 +200,7 @@ func (t *trial) run(ctx context.Context) error {
 
 func (t *trial) view(fn func() error) error {
 	return t.o.View(func(tx store.Tx) error {
-		s := newSnapshot(tx, t.o.Plugins, t.outline)
+		s := newSnapshot(tx, t.o.Plugins, t.outline, t.rosters)
 		t.before = newWorld(s, &change{})
 		t.after = newWorld(s, t.change)
 		err := fn()
