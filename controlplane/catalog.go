@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/kubernetes"
 	"github.com/sluice-gateway/sluice/controlplane/internal/state"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/match/condition"
 	"github.com/sluice-gateway/sluice/shared/match/expression"
@@ -106,14 +107,14 @@ func (c *ControlPlane) loadPlugins(ctx context.Context) error {
 		return err
 	}
 	c.store = defining
-	c.definer = defining.Definer
-	c.registry = registry.Following(defining.Current)
+	c.registry = new(*registry)
+	c.registry.Set = defining.Plugins
 
 	c.kinds = entity.NewKinds(entity.Options{
 		Filters:             rules,
 		Flavor:              entity.Flavor(c.s.String("router_flavor")),
 		Plugins:             c.registry.Schema,
-		CheckDefinition:     c.definer.Check,
+		CheckDefinition:     c.registry.Definer().Check,
 		PartialSlots:        registry.PartialSlots(),
 		Expression:          condition.Validate,
 		ExpressionHints:     expression.Hints,
@@ -122,7 +123,7 @@ func (c *ControlPlane) loadPlugins(ctx context.Context) error {
 		Extra:               registry.Entities(),
 	})
 	enabled.ExplainMissing(c.kinds)
-	c.skew.Checker = skew.NewChecker(c.kinds, enabled.Following(defining.Current).Set)
+	c.skew.Checker = skew.NewChecker(c.kinds, c.registry.Select(enabled.Ordered()))
 	defining.Kinds = c.kinds
 	return nil
 }
@@ -153,11 +154,21 @@ func (c *ControlPlane) prepareWrites(ctx context.Context) error {
 
 func (c *ControlPlane) openHistory(context.Context) (err error) {
 	c.revisions, err = history.New(history.Options{
-		Store: c.store,
-		Kinds: catalog.StoredKinds(c.kinds, c.registry.Set),
-		Mask:  func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(c.kinds, kind, o) },
+		Store:  c.store,
+		Kinds:  catalog.StoredKinds(c.kinds, c.registry.Set),
+		Mask:   c.maskOf(nil),
+		MaskOf: c.maskOf,
 	})
 	return err
+}
+
+// maskOf is history.Options.MaskOf.
+func (c *ControlPlane) maskOf(changes []store.Change) history.Mask {
+	kinds := c.kinds
+	if sources := definitions.SourcesIn(changes); len(sources) > 0 {
+		kinds = kinds.WithPlugins(c.registry.With(sources).Schema)
+	}
+	return func(kind string, o schema.Object) (schema.Object, []string) { return audit.Mask(kinds, kind, o) }
 }
 
 func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
@@ -165,7 +176,6 @@ func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
 		Store:            c.writeStore,
 		Kinds:            c.kinds,
 		Plugins:          c.registry.Set,
-		Definer:          c.definer,
 		Dialect:          dialect.Of(c.s.String("kong_version")),
 		OlderRouteWins:   entity.Flavor(c.s.String("router_flavor")) == entity.Traditional,
 		Hashes:           c.hashes,
@@ -197,7 +207,6 @@ func (c *ControlPlane) createCatalog(ctx context.Context) (err error) {
 		Catalog:         c.catalog,
 		Kinds:           c.kinds,
 		Plugins:         c.registry.Set,
-		Definer:         c.definer,
 		DBLess:          c.s.String("database") == "off",
 		Accept:          accept,
 		DBLessIsImplied: c.s.ImpliesNoDatabase(),

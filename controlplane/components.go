@@ -44,7 +44,6 @@ import (
 	"github.com/sluice-gateway/sluice/shared/cluster/clustertls"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
-	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/process/accesslog"
 	"github.com/sluice-gateway/sluice/shared/process/lifecycle"
 	"github.com/sluice-gateway/sluice/shared/process/listen"
@@ -73,7 +72,6 @@ type ControlPlane struct {
 	skew         skew.Guard
 	hashes       *hashmemo.Memo
 	registry     *plugins.Registry // the enabled plugins, and those that the store defines
-	definer      *pluginset.Definer
 	kinds        *entity.Kinds
 	catalog      *catalog.Catalog
 	declarative  *declarative.Service

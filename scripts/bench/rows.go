@@ -110,6 +110,13 @@ func (s *stack) pluginRows() []testCase {
 			settings: []string{"--plugins", "bundled,set-header", "--lua_package_path", filepath.Join(s.dir, "?.lua")}, target: 1.35,
 		},
 		{
+			id: "lua-uploaded", name: "the same plugin in custom_plugins", wantHeader: "X-Bench", target: 1.35,
+			config: (&pluginCase{
+				config:   `{"name":"set-header"}`,
+				entities: fmt.Sprintf(`"custom_plugins":[{"name":"set-header","schema":%q,"handler":%q}]`, luaSchema, luaHandler),
+			}).declarativeConfig(s),
+		},
+		{
 			id: "otel", name: "opentelemetry, all spans, 100% sampling",
 			config:       s.withPlugins(`{"name":"opentelemetry","config":{"traces_endpoint":"http://` + s.upstream + `/v1/traces"}}`),
 			nodeSettings: []string{"--tracing_instrumentations", "all", "--tracing_sampling_rate", "1"},

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -109,4 +110,23 @@ func TestClonedLoginHasItsOriginalsCredentials(t *testing.T) {
 
 	n.stop()
 	checkNoSecrets(t, n.proc.Output(), "key-of-alice")
+}
+
+// A review shows and judges the configs of a clone that the same change defines.
+func TestReviewKnowsCloneOfItsChange(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.addService("api", newEcho(t, "api").URL, "/api")
+	c.must("POST", "/consumers", object{"username": "alice"}, 201)
+	c.must("POST", "/consumers/alice/key-auth", object{"key": "key-of-alice"}, 201)
+	c.addRoutePlugin("api", "key-auth", object{})
+	c.nodes[0].must("GET", "/api?apikey=key-of-alice", nil, 200)
+	c.nodes[0].stop() // which reports its callers
+
+	review := c.must("POST", "/batch?dry_run=1", object{"operations": []object{
+		operation("POST", "/cloned-plugins", object{"name": "second-acl", "ref": "acl"}),
+		operation("POST", "/routes/api/plugins", object{"name": "second-acl", "config": object{"allow": []string{"partners"}}}),
+	}}, 200)
+	expectAllWords(t, fmt.Sprint(review.field("changes")), "partners")
+	expectAllWords(t, fmt.Sprint(review.field("lockout", "refused")), "alice", "not_allowed")
 }

@@ -29,13 +29,6 @@ func NewRegistry(list []*pdk.Plugin) *Registry {
 	return &Registry{Set: Bundled().Select(compile(list))}
 }
 
-// Following returns a copy of r that also has the plugins that a configuration defines; see pluginset.Set.Following.
-func (r *Registry) Following(current func() *pluginset.Defined) *Registry {
-	following := *r
-	following.Set = r.Set.Following(current)
-	return &following
-}
-
 // compile checks plugins as NewRegistry describes, compiles their schemas, and returns those that are not replaced.
 func compile(list []*pdk.Plugin) (compiled []*pdk.Plugin) {
 	owners := map[string]string{}

@@ -89,9 +89,15 @@ func (d *Defined) ChangedSince(before *Defined) map[string]bool {
 	return changed
 }
 
-// Following returns a set in which the definitions that current returns take precedence over the plugins of s.
-// Its lists, such as Ordered and Names, remain those of s; see Available.
-func (s *Set) Following(current func() *Defined) *Set {
+// Following returns the installed plugins as a set in which the definitions that current returns take precedence.
+// Its lists, such as Ordered and Names, have only the installed ones; see Available.
+func (f *Definer) Following(current func() *Defined) *Set {
+	s := f.installed.following(current)
+	s.definer = f
+	return s
+}
+
+func (s *Set) following(current func() *Defined) *Set {
 	bundled := *s.bundle.plugins
 	bundled.defined = current
 	bundled.bundledView = &bundled
@@ -103,8 +109,28 @@ func (s *Set) Following(current func() *Defined) *Set {
 	return &following
 }
 
-// At is Following for the definitions of one revision.
-func (s *Set) At(defined *Defined) *Set { return s.Following(func() *Defined { return defined }) }
+// At returns a copy of s with the definitions of one revision.
+func (s *Set) At(defined *Defined) *Set { return s.following(func() *Defined { return defined }) }
+
+// With returns a copy of s that also has the definitions of entities which are not stored yet. Each replaces the definition
+// of its name. One whose name is taken is left out, because no revision will have it. Without a Definer, With returns s.
+func (s *Set) With(added []Source) *Set {
+	if len(added) == 0 || s.definer == nil {
+		return s
+	}
+
+	known := s.Defined()
+	sources := known.Sources()
+	for _, d := range s.definer.Resolve(known, added).All() {
+		if known.Get(d.Name) != nil || !s.definer.IsTaken(d.Name) {
+			sources = append(sources, d.Source)
+		}
+	}
+	return s.At(s.definer.Resolve(known, sources))
+}
+
+// Definer returns the one whose method Following made the set, or nil.
+func (s *Set) Definer() *Definer { return s.definer }
 
 // Defined returns the definitions that apply now.
 func (s *Set) Defined() *Defined {

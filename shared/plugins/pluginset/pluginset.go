@@ -18,8 +18,9 @@ type Set struct {
 	byName  map[string]*pdk.Plugin
 	bundle  *bundle
 
-	// defined and bundledView are set by Following. In bundledView, onlyClones is set, because Lua code is not bundled.
+	// defined, definer and bundledView are set by Definer.Following. In bundledView, onlyClones is set, because Lua code is not bundled.
 	defined     func() *Defined
+	definer     *Definer
 	bundledView *Set
 	onlyClones  bool
 }
@@ -31,11 +32,13 @@ func NewBundled(list ...*pdk.Plugin) *Set {
 	return s
 }
 
-// Select returns a set of other plugins, such as the enabled ones, which has the same bundled plugins as s. Their
-// names must differ.
+// Select returns a set of other plugins, such as the enabled ones, which has the same bundled and defined plugins as s.
+// Their names must differ.
 func (s *Set) Select(list []*pdk.Plugin) *Set {
 	selected := index(list)
 	selected.bundle = s.bundle
+	selected.defined = s.defined
+	selected.bundledView = s.bundledView
 	return selected
 }
 

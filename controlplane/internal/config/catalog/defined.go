@@ -25,21 +25,24 @@ type definedKinds struct {
 
 // definedIn returns a catalog with the definitions of a transaction, and those that it is about to write.
 func (c *Catalog) definedIn(tx store.Tx, added ...pluginset.Source) (*Catalog, error) {
-	if c.o.Definer == nil {
+	definer := c.o.Plugins.Definer()
+	if definer == nil {
 		return c, nil
 	}
 
-	known := c.o.Plugins.Defined()
-	last := c.lastDefined.Load()
-	defined, err := definitions.Read(tx, c.o.Definer, known)
+	defined, err := definitions.Read(tx, definer, c.o.Plugins.Defined())
 	if err != nil {
 		return nil, err
 	}
-	defined = definitions.With(c.o.Definer, defined, added)
-	if defined.Digest() == known.Digest() {
+	return c.withDefined(c.o.Plugins.At(defined).With(added).Defined())
+}
+
+func (c *Catalog) withDefined(defined *pluginset.Defined) (_ *Catalog, err error) {
+	if defined.Digest() == c.o.Plugins.Defined().Digest() {
 		return c, nil
 	}
 
+	last := c.lastDefined.Load()
 	if last == nil || last.plugins.Defined().Digest() != defined.Digest() {
 		if last, err = c.compileAt(defined); err != nil {
 			return nil, err
@@ -76,11 +79,11 @@ func readsDefinitions(kind string) bool { return kind == model.Plugins || kind =
 // declaredDefinitions returns the definitions of a document. It loads their code, so that no transaction waits for that.
 func (c *Catalog) declaredDefinitions(ctx context.Context, entities bulk.EntitySource) ([]pluginset.Source, error) {
 	sources, err := definitions.Declared(entities.Each)
-	if len(sources) == 0 || c.o.Definer == nil {
+	if len(sources) == 0 {
 		return nil, err
 	}
 
-	for _, d := range c.o.Definer.Resolve(c.o.Plugins.Defined(), sources).All() {
+	for _, d := range c.o.Plugins.With(sources).Defined().All() {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/consumerdata"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/definitions"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/history"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -51,5 +52,9 @@ func (c *Catalog) RepeatDeletions(ctx context.Context, find func(store.Tx) (map[
 
 // Review implements API.
 func (c *Catalog) Review(ctx context.Context, changes []store.Change, warn func(review.Warning)) (review.Review, error) {
-	return review.New(c.withStoredKinds().view, c.denials, c.revocations).Changes(ctx, changes, warn)
+	defined, err := c.withDefined(c.o.Plugins.With(definitions.SourcesIn(changes)).Defined())
+	if err != nil {
+		return review.Review{}, err
+	}
+	return review.New(defined.withStoredKinds().view, defined.denials, c.revocations).Changes(ctx, changes, warn)
 }

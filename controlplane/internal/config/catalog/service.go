@@ -28,10 +28,9 @@ import (
 type Options struct {
 	Store store.Store
 	Kinds *entity.Kinds
-	// Plugins says what the bundled plugins declare about their configs and entities.
+	// Plugins says what the bundled plugins declare about their configs and entities. To have defined plugins,
+	// Store, Kinds and Plugins must be those of a definitions.Store.
 	Plugins *pluginset.Set
-	// Definer loads the plugins that a write defines. Plugins and Kinds must then follow the store's; see definitions.Store. It may be nil.
-	Definer *pluginset.Definer
 	// Dialect selects the defaults of writes and the fields of responses. Nil means Kong 3.9.
 	Dialect *dialect.Dialect
 	// Check verifies that a data plane could load a plugin entity, given in its stored form. Its error

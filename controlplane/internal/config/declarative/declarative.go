@@ -40,8 +40,6 @@ type Options struct {
 	Catalog Catalog
 	Kinds   *entity.Kinds
 	Plugins *pluginset.Set
-	// Definer loads the plugins that a document defines, so that their configs are read by their schemas. It may be nil.
-	Definer *pluginset.Definer
 	// DBLess means that documents are the only source of the configuration, so merging is not allowed.
 	DBLess bool
 	// DBLessIsImplied means that no operator has chosen DB-less mode: only the startup file implies it.

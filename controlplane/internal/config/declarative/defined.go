@@ -18,12 +18,12 @@ func (f *flattener) addDefinitions(top schema.Object) error {
 	}
 
 	sources, err := definitions.Declared(f.Each)
-	if len(sources) == 0 || f.s.o.Definer == nil {
+	if len(sources) == 0 {
 		return err
 	}
 
 	s := *f.s
-	s.o.Plugins = s.o.Plugins.At(definitions.With(s.o.Definer, s.o.Plugins.Defined(), sources))
+	s.o.Plugins = s.o.Plugins.With(sources)
 	s.setKinds(s.o.Kinds.WithPlugins(s.o.Plugins.Schema))
 	f.s = &s
 	return nil

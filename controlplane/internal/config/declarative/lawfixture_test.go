@@ -83,11 +83,10 @@ func (g *gateway) restart(o catalog.Options) {
 	defining.Kinds = o.Kinds
 	o.Store = defining
 	o.Plugins = defining.Plugins
-	o.Definer = defining.Definer
 	c, err := catalog.New(g.t.Context(), o)
 	g.check(err)
 	g.c = c
-	g.Service = declarative.New(declarative.Options{Plugins: o.Plugins, Definer: o.Definer, Catalog: c, Kinds: o.Kinds})
+	g.Service = declarative.New(declarative.Options{Plugins: o.Plugins, Catalog: c, Kinds: o.Kinds})
 }
 
 func (g *gateway) check(err error) {

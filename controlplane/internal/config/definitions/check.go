@@ -29,7 +29,7 @@ func (c *check) run(ctx context.Context) error {
 		switch other := c.after.Get(d.Name); {
 		case other != d:
 			return c.refuse(other, "name", fmt.Sprintf("'%s' is the name of both a custom and a cloned plugin", d.Name))
-		case c.before.Get(d.Name) == nil && c.s.Definer.IsTaken(d.Name):
+		case c.before.Get(d.Name) == nil && c.s.Plugins.Definer().IsTaken(d.Name):
 			return c.refuse(d, "name", fmt.Sprintf("'%s' is the name of a bundled or installed plugin", d.Name))
 		}
 	}

@@ -5,6 +5,7 @@
 package definitions
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -40,27 +41,11 @@ func Read(tx store.Tx, definer *pluginset.Definer, known *pluginset.Defined) (*p
 	return definer.Resolve(known, sources), nil
 }
 
-// With returns the definitions of known, and of entities that are not stored yet. An entity replaces the definition of its name.
-// One whose name is taken is left out, because no revision will have it.
-func With(definer *pluginset.Definer, known *pluginset.Defined, added []pluginset.Source) *pluginset.Defined {
-	if len(added) == 0 {
-		return known
-	}
-
-	sources := known.Sources()
-	for _, d := range definer.Resolve(known, added).All() {
-		if known.Get(d.Name) != nil || !definer.IsTaken(d.Name) {
-			sources = append(sources, d.Source)
-		}
-	}
-	return definer.Resolve(known, sources)
-}
-
-// SourcesIn returns the definitions that some changes write.
+// SourcesIn returns the definitions that some changes write or delete.
 func SourcesIn(changes []store.Change) (sources []pluginset.Source) {
 	for _, c := range changes {
-		if entity.DefinesPlugins(c.Kind) && c.Body != nil {
-			sources = append(sources, pluginset.Source{Kind: c.Kind, ID: c.ID, Body: string(c.Body)})
+		if entity.DefinesPlugins(c.Kind) && len(c.Body)+len(c.Before) > 0 {
+			sources = append(sources, pluginset.Source{Kind: c.Kind, ID: c.ID, Body: cmp.Or(string(c.Body), string(c.Before))})
 		}
 	}
 	return sources
@@ -83,7 +68,6 @@ func Declared(each func(kind string, fn func(i int, body []byte) error) error) (
 type Store struct {
 	store.Store
 
-	Definer *pluginset.Definer
 	// Plugins has the installed plugins, and those of the newest revision.
 	Plugins *pluginset.Set
 	// Kinds must be set before the first write.
@@ -96,8 +80,8 @@ type Store struct {
 
 // NewStore wraps a store. The other arguments are those of pluginset.NewDefiner.
 func NewStore(st store.Store, installed *pluginset.Set, loadLua func(*entity.CustomPlugin) (*pdk.Plugin, error)) (*Store, error) {
-	s := &Store{Store: st, Definer: pluginset.NewDefiner(installed, loadLua)}
-	s.Plugins = installed.Following(s.Current)
+	s := &Store{Store: st}
+	s.Plugins = pluginset.NewDefiner(installed, loadLua).Following(s.current)
 	return s, s.refresh()
 }
 
@@ -106,8 +90,8 @@ type revision struct {
 	defined *pluginset.Defined
 }
 
-// Current returns the definitions of the newest revision that a transaction has seen.
-func (s *Store) Current() *pluginset.Defined {
+// current returns the definitions of the newest revision that a transaction has seen.
+func (s *Store) current() *pluginset.Defined {
 	if r := s.newest.Load(); r != nil {
 		return r.defined
 	}
@@ -123,7 +107,7 @@ func (s *Store) follow(tx store.Tx) (*pluginset.Defined, error) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	defined, err := Read(tx, s.Definer, s.Current())
+	defined, err := Read(tx, s.Plugins.Definer(), s.current())
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +172,7 @@ func (w *write) run(ctx context.Context, tx store.Tx, fn func() error) error {
 		return err
 	}
 
-	after, err := Read(tx, w.s.Definer, before)
+	after, err := Read(tx, w.s.Plugins.Definer(), before)
 	if err != nil || after == before {
 		return err
 	}

@@ -62,10 +62,11 @@ func (h *History) Changes(ctx context.Context, n uint64, workspace *string) (out
 		}
 
 		r = h.summarize(c, changes)
+		differ := h.within(c.Changes)
 		for i := range changes {
 			change := &changes[i]
 			before := change.Before
-			entry := h.diffEntity(change.Kind, change.ID, before, change.Body)
+			entry := differ.diffEntity(change.Kind, change.ID, before, change.Body)
 			if !c.Reversible && change.Op == store.Put {
 				entry.Operation = "" // without the previous body, a create cannot be distinguished from an update
 			}
@@ -80,11 +81,21 @@ func (h *History) Changes(ctx context.Context, n uint64, workspace *string) (out
 // Compare returns the diffs of changes that have both bodies, such as those of a bulk.Preview.
 func (h *History) Compare(changes []store.Change) []Change {
 	out := make([]Change, len(changes))
+	differ := h.within(changes)
 	for i := range changes {
 		c := &changes[i]
-		out[i] = h.diffEntity(c.Kind, c.ID, c.Before, c.Body)
+		out[i] = differ.diffEntity(c.Kind, c.ID, c.Before, c.Body)
 	}
 	return out
+}
+
+// within returns a History that masks the entities of one revision.
+func (h *History) within(changes []store.Change) *History {
+	o := h.o
+	if o.MaskOf != nil {
+		o.Mask = o.MaskOf(changes)
+	}
+	return &History{o: o}
 }
 
 // diffEntity compares two bodies of an entity; nil means absent.

@@ -20,13 +20,17 @@ import (
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
-// Options configures a History. All fields are required.
+// Options configures a History. Only MaskOf may be nil.
 type Options struct {
 	Store store.Store
 	Kinds *entity.Kinds
-	// Mask returns an entity with its secrets masked, and the paths of those secrets.
-	Mask func(kind string, o schema.Object) (schema.Object, []string)
+	Mask  Mask
+	// MaskOf returns a Mask that also knows the plugins that some changes define or delete.
+	MaskOf func(changes []store.Change) Mask
 }
+
+// Mask returns an entity with its secrets masked, and the paths of those secrets.
+type Mask = func(kind string, o schema.Object) (schema.Object, []string)
 
 // History reads a store's change log. It is safe for concurrent use.
 type History struct {

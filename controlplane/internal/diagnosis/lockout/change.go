@@ -38,7 +38,7 @@ func (f *Filter) Keep(kind string, before []byte) bool {
 		return false
 	}
 	if !f.judge.describesCallers(kind) {
-		return describesRoutes(kind)
+		return describesRoutes(kind) || entity.DefinesPlugins(kind)
 	}
 
 	if before == nil {

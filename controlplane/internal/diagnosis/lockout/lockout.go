@@ -20,6 +20,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/definitions"
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/takeover"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/usage"
@@ -139,7 +140,9 @@ var errTooLarge = errors.New("the change is too large")
 type trial struct {
 	*Judge
 
-	draft    Draft
+	draft Draft
+	// plugins also has those that the draft defines.
+	plugins  *pluginset.Set
 	change   *change
 	outline  Outline
 	findings *findings
@@ -161,6 +164,7 @@ func (j *Judge) newTrial(d Draft) *trial {
 	return &trial{
 		Judge:       j,
 		draft:       d,
+		plugins:     j.o.Plugins.With(definitions.SourcesIn(d.Changes)),
 		change:      j.indexChanges(d),
 		findings:    newFindings(d.Readers),
 		routings:    map[string]routing{},
@@ -200,7 +204,7 @@ func (t *trial) run(ctx context.Context) error {
 
 func (t *trial) view(fn func() error) error {
 	return t.o.View(func(tx store.Tx) error {
-		s := newSnapshot(tx, t.o.Plugins, t.outline, t.rosters)
+		s := newSnapshot(tx, t.plugins, t.outline, t.rosters)
 		t.before = newWorld(s, &change{})
 		t.after = newWorld(s, t.change)
 		err := fn()

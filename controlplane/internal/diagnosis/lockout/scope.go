@@ -99,8 +99,8 @@ func (t *trial) matchOf(id string) *takeover.Route {
 
 // addPlugin adds what both versions of a plugin entity apply to.
 func (t *trial) addPlugin(s *scope, c store.Change) {
-	before := describe(t.o.Plugins, c.Before)
-	after := describe(t.o.Plugins, c.Body)
+	before := describe(t.plugins, c.Before)
+	after := describe(t.plugins, c.Body)
 	if !matters(before) && !matters(after) {
 		return
 	}
