@@ -64,7 +64,7 @@ func (s Set) lacks(term string) bool {
 		return s[field+"="]
 	}
 	end := strings.LastIndexAny(term, ".:")
-	return end < 0 || s[term[:end]]
+	return end < 0 || s[term[:end]] || s[term[:end]+defaultOnly]
 }
 
 func (d *Detector) add(term string) {

@@ -47,6 +47,26 @@ func TestNewFieldNeedsCurrentFormat(t *testing.T) {
 	}
 }
 
+// A release refuses to edit an entity with an unknown field, also inside a record that it does not support.
+func TestNewMemberOfUnsupportedRecordNeedsCurrentFormat(t *testing.T) {
+	const member = "plugins:opentelemetry.config.metrics.push_interval"
+	released := stored()
+	delete(released, member+defaultOnly)
+	d := newDetector(plugins.Bundled(), released)
+
+	with := []byte(`{"name":"opentelemetry","config":{"metrics":{"push_interval":60}}}`)
+	if need := d.ToStore("plugins", with); need.Format != CurrentFormat || !slices.Equal(need.Features, []string{member}) {
+		t.Errorf("ToStore() = %v, want format %d for %s", need, CurrentFormat, member)
+	}
+	if need := d.ToServe("plugins", "id", with); need.Format != 0 {
+		t.Errorf("ToServe() = %v, want no need", need)
+	}
+	without := []byte(`{"name":"opentelemetry","tags":["push_interval"],"config":{"metrics":{"enable_ai_metrics":false}}}`)
+	if need := d.ToStore("plugins", without); need.Format != 0 {
+		t.Errorf("without the member, ToStore() = %v, want no need", need)
+	}
+}
+
 // A new field that is stored unasked would keep every deployment from rolling back.
 func TestNewFieldsAreStoredOnlyIfGiven(t *testing.T) {
 	d := NewDetector(plugins.Bundled())

@@ -45,7 +45,7 @@ func eachMember(term string, fields []schema.Field, yield func(string, *schema.F
 		switch {
 		case f.Transient:
 		case f.Unsupported:
-			yield(term+"."+f.Name+defaultOnly, f)
+			eachDefaultOnly(term+"."+f.Name, f, yield)
 		default:
 			yield(term+"."+f.Name, f)
 			if hasExtended(term+"."+f.Name, f) {
@@ -53,6 +53,14 @@ func eachMember(term string, fields []schema.Field, yield func(string, *schema.F
 			}
 			eachWithin(term+"."+f.Name, f, yield)
 		}
+	}
+}
+
+// eachDefaultOnly yields the terms of an unsupported field and of its members.
+func eachDefaultOnly(term string, f *schema.Field, yield func(string, *schema.Field)) {
+	yield(term+defaultOnly, f)
+	for i := range f.Fields {
+		eachDefaultOnly(term+"."+f.Fields[i].Name, &f.Fields[i], yield)
 	}
 }
 
