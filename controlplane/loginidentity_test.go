@@ -112,6 +112,16 @@ func TestFirstLoginOfExistingAdmin(t *testing.T) {
 	}
 }
 
+// Only admin_claim names the admin, also beside the plugin's fields for a caller's credential.
+func TestCredentialClaimsDoNotNameAnAdmin(t *testing.T) {
+	t.Parallel()
+	idp := newLoginProvider(t)
+	plane := idp.open(t.TempDir(), `,"credential_claims":[["sub"]]`)
+	plane.call("PUT /admins/ann@example.test {}", false, 200)
+
+	idp.logIn(plane, 302, claims{"sub": "1", "email": "ann@example.test"}).expectIn("GET /userinfo", "ann@example.test")
+}
+
 // Providers such as authentik call every address unverified.
 func TestBoundAdminNeedsNoVerifiedAddress(t *testing.T) {
 	t.Parallel()

@@ -38,7 +38,14 @@ type rollback struct {
 }
 
 // newerFeature is empty until this version stores something that the last release lacks.
-var newerFeature rollback
+var newerFeature = rollback{
+	plugin:   "forward-proxy",
+	field:    "allow_response_buffering",
+	term:     "plugins:forward-proxy.config.allow_response_buffering",
+	required: object{"http_proxy_host": "127.0.0.1", "http_proxy_port": 1},
+	value:    true,
+	harmless: false,
+}
 
 const newerPath = "/plugins/5f0d1c1e-7a0b-4c57-9d53-0c6f3c2b8a11"
 

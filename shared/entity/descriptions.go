@@ -95,6 +95,7 @@ var pluginsDescriptions = schema.Descriptions{
 	"config":         "Plugin options, described at /schemas/plugins/NAME.",
 	"protocols":      "Protocols that the plugin runs for.",
 	"enabled":        "Whether the plugin runs.",
+	"expressions":    "CEL expressions that compute fields of the config in Kong.",
 }
 
 var routesDescriptions = schema.Descriptions{

@@ -35,7 +35,7 @@ var extraFields = map[string][]string{
 		"slow_start", "zone_label", "outlier_detection", "limits",
 	},
 	"targets":  {"failover"},
-	"plugins":  {"consumer_group", "ordering", "condition", "partials", "counter_scope", "log_only"},
+	"plugins":  {"consumer_group", "ordering", "condition", "partials", "counter_scope", "log_only", "expressions"},
 	"services": {"tls_sans", "tls_server_name", "http2"},
 	"keys":     {"x5t"},
 	"routes":   {"expression", "priority", "tie_break", "fallback", "listeners", "filters", "request_timeout", "try_timeout"},

@@ -71,6 +71,7 @@ func Plugins(lookup func(name string) (*schema.Schema, bool), compile func(expre
 				partialsField(),
 				schema.UUID().Named("counter_scope").AsExtra(),
 				{Name: "log_only", Type: schema.Boolean, Default: false, Extra: true},
+				schema.RecordOf().Named("expressions").AsUnsupported().AsExtra(),
 			},
 			TransformFor:   applyLogOnlyTag,
 			SubschemaKey:   "name",

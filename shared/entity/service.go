@@ -90,7 +90,7 @@ var Services = &Def{
 			extraField(schema.SNI().Named("tls_server_name"),
 				"Server name to send (SNI) and to verify, instead of the Host header. With tls_sans, only those names are verified."),
 			extraField(schema.Field{Name: "http2", Type: schema.Boolean},
-				"Use HTTP/2 with the upstream: with prior knowledge (h2c) for http, by ALPN for https."),
+				"Use HTTP/2 with the upstream: with prior knowledge (h2c) for http, by ALPN for https. Kong's http_version \"2\" sets it."),
 		},
 		Rules:     serviceRules,
 		Transform: checkProtocolFields,
@@ -108,6 +108,7 @@ var Services = &Def{
 		},
 		Shorthands: []schema.Shorthand{
 			{Field: schema.Field{Name: "url", Type: schema.String}, Expand: expandURL},
+			{Field: schema.OneOf("1.1", "2").Named("http_version"), Expand: expandHTTPVersion},
 		},
 	}),
 	Traits: trait.Entity{Additive: true},
@@ -166,6 +167,14 @@ func checkProtocolFields(o schema.Object) error {
 		}
 	}
 	return nil
+}
+
+// expandHTTPVersion turns the http_version of Kong 3.17 into http2.
+func expandHTTPVersion(version any) (schema.Object, error) {
+	if version == "2" {
+		return schema.Object{"http2": true}, nil
+	}
+	return schema.Object{"http2": nil}, nil
 }
 
 // expandURL splits a URL into protocol, host, port and path. Missing parts become null or their

@@ -2,13 +2,13 @@ package plugins
 
 import "strings"
 
-// lacking lists the plugins of Kong Enterprise 3.16 that are not bundled.
+// lacking lists the plugins of Kong Enterprise 3.17 that are not bundled.
 var lacking = strings.Fields(`ace ai-aws-guardrails ai-azure-content-safety ai-custom-guardrail ai-gcp-model-armor
 	ai-lakera-guard ai-llm-as-judge ai-prompt-compressor ai-rag-injector ai-sanitizer
-	ai-semantic-cache ai-semantic-prompt-guard ai-semantic-response-guard app-dynamics confluent confluent-consume
+	ai-semantic-cache ai-semantic-prompt-guard ai-semantic-response-guard analytics-dimensions app-dynamics confluent confluent-consume
 	datakit entitlement-enforcement graphql-proxy-cache-advanced
-	header-cert-auth injection-protection jq jwe-decrypt kafka-consume kafka-log kafka-upstream
-	key-auth-enc konnect-application-auth metering-and-billing request-callout
+	header-cert-auth hmac-signature-validator injection-protection jq jwe-decrypt kafka-consume kafka-log kafka-upstream
+	key-auth-enc kong-circuit-breaker konnect-application-auth metering-and-billing request-callout
 	saml solace-consume solace-log solace-upstream statsd-advanced
 	tls-handshake-modifier tls-metadata-headers vault-auth websocket-size-limit websocket-validator
 	xml-threat-protection`)

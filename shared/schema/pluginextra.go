@@ -19,3 +19,13 @@ func Principals() Field {
 		Field{Name: "error_on_miss", Type: Boolean, Default: true},
 	).Named("principals").AsUnsupported().OnlyWhen("principals.enabled").AsExtra()
 }
+
+// PrincipalsCache is the field "principals_cache", which shares the results of [Principals] between nodes.
+func PrincipalsCache() Field {
+	return RecordOf().Named("principals_cache").AsUnsupported().OnlyWhen("principals.enabled").AsExtra()
+}
+
+// CustomKey is the field "custom_key" of rate limiters, which replaces the key of their counters.
+func CustomKey() Field {
+	return Field{Name: "custom_key", Type: String}.AsUnsupported().AsExtra()
+}

@@ -215,6 +215,20 @@ func TestForwardProxyFailures(t *testing.T) {
 	}
 }
 
+func TestForwardProxyRunsTheResponsePhase(t *testing.T) {
+	t.Parallel()
+	server := testServer(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "a secret") })
+	g := newGatewayOn(t, h2cListener, nil, maskingPlugin)
+
+	for _, buffering := range []string{"null", "false", "true"} {
+		g.serve(g.put("services", 1, `"host":"api.invalid"`), g.put("routes", 1, `"paths":["/"],"service":1`),
+			g.put("plugins", 1, `"name":"masking"`), g.forwardProxy(server, `,"allow_response_buffering":`+buffering))
+		if r := g.get("/"); r.body != "a ******" {
+			t.Errorf("allow_response_buffering %s: got %q", buffering, r.body)
+		}
+	}
+}
+
 func TestForwardProxyRequests(t *testing.T) {
 	t.Parallel()
 	var refreshes atomic.Int32

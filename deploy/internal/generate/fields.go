@@ -62,7 +62,7 @@ func (t *fieldTables) String() string {
 	text := "\n## Fields\n\nThe [index](README.md) explains the marks.\n\n" +
 		"| Field | Type | Default | Description |\n|---|---|---|---|\n" + strings.Join(t.supported, "")
 	if t.aliases != nil {
-		text += "\nOlder field names: " + strings.Join(slices.Sorted(slices.Values(t.aliases)), ", ") + ".\n"
+		text += "\nOther field names: " + strings.Join(slices.Sorted(slices.Values(t.aliases)), ", ") + ".\n"
 	}
 	if t.unsupported != nil {
 		text += "\n## Not supported by Sluice\n\nNull and the default are always accepted, so that dumps from Kong load.\n\n" +

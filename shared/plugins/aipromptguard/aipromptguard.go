@@ -58,6 +58,8 @@ var pluginSchema = &schema.Schema{
 			llm.Category().AsExtra().Except("audio/transcription", "realtime/generation"),
 			llm.StoredObjects("Unset means deny with allow_patterns, and otherwise allow."),
 			llm.UncheckedField("images", "Whether the checked messages may contain images. Unset means deny with allow_patterns, and otherwise allow."),
+			schema.Field{Name: "continue_on_detection", Type: schema.Boolean, Default: false}.AsUnsupported().AsExtra(),
+			schema.OneOf("none", "stealth", "verbose").Named("rejection_mode").Defaults("none").AsUnsupported().AsExtra(),
 		),
 	},
 	Checks: []schema.EntityCheck{

@@ -40,6 +40,7 @@ var pluginSchema = &schema.Schema{
 				Described("Remove the credentials before proxying."),
 			schema.Field{Name: "realm", Type: schema.String, Default: "service", Required: true}.Described("Realm in WWW-Authenticate."),
 			schema.Principals(),
+			schema.PrincipalsCache(),
 			schema.RecordOf(
 				schema.OneOf("off", "memory", "cluster", "redis").Named("strategy").Defaults("off"),
 				schema.RecordOf(schema.RedisServer()...).Named("redis"),

@@ -27,6 +27,10 @@ var pluginSchema = &schema.Schema{
 			schema.ArrayOf(schema.UUID()).Named("ca_certificates").Described("IDs of the CAs that https_verify trusts instead of the service's."),
 			schema.OneOf("append", "transparent", "delete").Named("x_headers").Defaults("append").
 				Described("Whether to add this hop to X-Real-IP and X-Forwarded-For, -Proto, -Host and -Port, pass them on as received, or remove them. Received values count only from trusted_ips."),
+			schema.Field{Name: "allow_response_buffering", Type: schema.Boolean, Default: false}.AsExtra().
+				Described("Other plugins' response phase always runs, whatever this says."),
+			schema.Field{Name: "keepalive_idle_timeout", Type: schema.Integer}.AsUnsupported().AsExtra(),
+			schema.Field{Name: "keepalive_pool_size", Type: schema.Integer}.AsUnsupported().AsExtra(),
 		).DefaultingNulls()),
 	},
 }
@@ -54,4 +58,5 @@ type config struct {
 	Verify    bool     `json:"https_verify"`
 	CAs       []string `json:"ca_certificates"`
 	XHeaders  string   `json:"x_headers"`
+	Buffering bool     `json:"allow_response_buffering"` // unused: the response phase always runs
 }

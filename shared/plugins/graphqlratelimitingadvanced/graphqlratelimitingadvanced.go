@@ -40,7 +40,7 @@ var Plugin = &pdk.Plugin{
 }
 
 func configField() schema.Field {
-	shared := strings.Fields("limit window_size window_type namespace dictionary_name sync_rate hide_client_headers")
+	shared := strings.Fields("limit window_size window_type namespace dictionary_name sync_rate hide_client_headers custom_key")
 
 	f := windowlimit.ConfigField()
 	f.Fields = append(slices.DeleteFunc(f.Fields, func(field schema.Field) bool { return !slices.Contains(shared, field.Name) }),

@@ -36,6 +36,7 @@ var pluginSchema = &schema.Schema{
 				Default:     "Bad Request",
 				Description: "Message of a rejected request.",
 			},
+			schema.Field{Name: "scan_multipart_parts", Type: schema.Boolean, Default: false}.AsUnsupported().AsExtra(),
 		).DefaultingNulls(),
 	},
 }

@@ -29,6 +29,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "run_on_preflight", Type: schema.Boolean, Default: true, Required: true}.
 				Described("Also authenticate OPTIONS requests. If false, every OPTIONS request passes without credentials."),
 			schema.Principals(),
+			schema.PrincipalsCache(),
 			// Accept the default of identity_realms, which dumps from some Kong versions list
 			// explicitly. Its scope "cp" means the gateway's own consumers.
 			schema.ArrayOf(schema.RecordOf(

@@ -34,7 +34,7 @@ func configField() schema.Field {
 	slices.Reverse(first)
 	slices.SortStableFunc(fields, func(a, b schema.Field) int { return slices.Index(first, b.Name) - slices.Index(first, a.Name) })
 	f := schema.PluginConfig(fields...).With(schema.Public, publicFields)
-	f.Shorthands = renamedFields()
+	f.Shorthands = append(renamedFields(), credentialClaims())
 	f.Check = checkConfig
 	f.CheckName = "openid_connect"
 	return f.DefaultingNulls(saltField, "credential_claim", "introspection_hint", "login_tokens", "scopes", "upstream_access_token_header",
@@ -75,7 +75,10 @@ func unsupportedFields() []schema.Field {
 			boolField("error_on_miss", true, ""),
 			boolField("match_consumer", true, ""),
 			boolField("match_consumer_groups", true, ""),
+			schema.RecordOf().Named("actors").AsUnsupported().OnlyWhen("enabled").AsExtra(),
+			schema.RecordOf().Named("jit").AsUnsupported().OnlyWhen("enabled").AsExtra(),
 		).Named("principals").Described("Looks up principals in Kong Identity.").OnlyWhen("principals.enabled"),
+		schema.PrincipalsCache(),
 		boolField("session_enforce_same_subject", false, "Requires all audiences in one cookie to have the same subject.").OnlyWhen("auth_methods", "session"),
 		boolField("session_store_metadata", false, "Indexes stored sessions by subject.").OnlyWhen("session_storage", "memcache", "memcached", "redis"),
 		boolField("session_hash_subject", false, "Hashes the subject in that index.").OnlyWhen("session_store_metadata"),
@@ -153,6 +156,23 @@ func renamedFields() []schema.Shorthand {
 		all = append(all, schema.Shorthand{Field: f.AsUnsupported(), Expand: func(any) (schema.Object, error) { return nil, nil }})
 	}
 	return all
+}
+
+// credentialClaims accepts the list of paths that replaces credential_claim in Kong 3.17, if it has at most one.
+func credentialClaims() schema.Shorthand {
+	f := schema.ArrayOf(schema.ArrayOf(schema.Field{Type: schema.String})).Named("credential_claims").As(schema.Public)
+	return schema.Shorthand{Field: f, Expand: func(v any) (schema.Object, error) {
+		paths, given := v.([]any)
+		switch {
+		case !given:
+			return schema.Object{}, nil
+		case len(paths) == 0:
+			return schema.Object{"credential_claim": []any{}}, nil
+		case len(paths) == 1:
+			return schema.Object{"credential_claim": paths[0]}, nil
+		}
+		return nil, schema.Violate(f.Name, "more than one path is "+schema.MsgUnsupported)
+	}}
 }
 
 func jwkRecord() schema.Field {

@@ -52,6 +52,7 @@ func configField() schema.Field {
 			Described("A trace that the client dropped is never sampled. With parent_probability_fallback, one that it sampled always is."),
 		schema.RecordOf().Named("access_logs").AsUnsupported().OnlyWhen("access_logs.endpoint").AsExtra(),
 		schema.URL().Named("access_logs_endpoint").AsUnsupported().AsExtra(), // only in Kong 3.13
+		schema.RecordOf().Named("client_certificate").AsUnsupported().AsExtra(),
 		metricsField(),
 		schema.Propagation("w3c"),
 	).With(schema.Public, "resource_attributes http_response_header_for_traceid").
@@ -92,6 +93,10 @@ func metricsField() schema.Field {
 	for _, name := range []string{"ai_metrics", "bandwidth_metrics", "consumer_attribute", "latency_metrics", "request_metrics", "upstream_health_metrics"} {
 		fields = append(fields, schema.Field{Name: "enable_" + name, Type: schema.Boolean, Default: false})
 	}
-	fields = append(fields, schema.Field{Name: "enable_principal_attribute", Type: schema.Boolean, Default: false}.AsExtra())
+	fields = append(fields,
+		schema.Field{Name: "enable_principal_attribute", Type: schema.Boolean, Default: false}.AsExtra(),
+		schema.Field{Name: "enable_credential_attribute", Type: schema.Boolean, Default: false}.AsExtra(),
+		schema.Field{Name: "max_export_batch_size", Type: schema.Integer}.AsExtra(),
+	)
 	return schema.RecordOf(fields...).Named("metrics").AsUnsupported().OnlyWhen("metrics.endpoint").AsExtra()
 }

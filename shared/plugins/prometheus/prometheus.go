@@ -40,6 +40,7 @@ var pluginSchema = &schema.Schema{
 			boolField("bandwidth_metrics").Described("Export the bytes received from and sent to clients, by service and route."),
 			boolField("upstream_health_metrics").Described("The health of targets is always exported, whatever this says."),
 			boolField("wasm_metrics").AsExtra().Described("The metrics of WebAssembly filters are always exported, whatever this says."),
+			boolField("config_risk_metrics").AsUnsupported().AsExtra(),
 		),
 	},
 }

@@ -30,7 +30,7 @@ func configField() schema.Field {
 
 	f := schema.PluginConfig(
 		limit("second"), limit("minute"), limit("hour"), limit("day"), limit("month"), limit("year"),
-		schema.OneOf("consumer", "credential", "ip", "service", "header", "path").Named("limit_by").Defaults("consumer").
+		schema.OneOf("consumer", "credential", "ip", "service", "header", "path").Except("consumer-group", "principal").Named("limit_by").Defaults("consumer").
 			Described("What gets a counter of its own. Requests that lack it, as unauthenticated ones lack a consumer, are counted per IP address."),
 		schema.HeaderName().Named("header_name").
 			Described("With limit_by header, each value of this header has its own counter. Requests without it are limited per IP address."),
@@ -49,6 +49,7 @@ func configField() schema.Field {
 		schema.Field{Name: "sync_rate", Type: schema.Number, Default: -1, Required: true}.
 			Described("Seconds between counter syncs with Redis, during which the nodes together can exceed a limit. -1 syncs on every request."),
 		counter.StatusesField(),
+		schema.CustomKey(),
 	).With(schema.Public, "error_message")
 
 	f.Shorthands = schema.RedisShorthands()

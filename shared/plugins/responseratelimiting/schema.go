@@ -48,6 +48,7 @@ func configField() schema.Field {
 		schema.Field{Name: "hide_client_headers", Type: schema.Boolean, Default: false, Required: true}.
 			Described("Omit the rate limit response headers."),
 		limits,
+		schema.CustomKey(),
 	).With(schema.Public, "header_name limits")
 	f.Shorthands = schema.RedisShorthands()
 	return f

@@ -32,9 +32,8 @@ var Plugin = &pdk.Plugin{
 }
 
 func configField() schema.Field {
-	perCaller := strings.Fields(
-		"identifier compound_identifier counted_statuses counter_key header_name mcp_tools path enforce_consumer_groups consumer_groups throttling",
-	)
+	perCaller := strings.Fields(`identifier compound_identifier missing_identifier_behavior custom_key counted_statuses counter_key
+		header_name mcp_tools path enforce_consumer_groups consumer_groups throttling`)
 	f := windowlimit.ConfigField()
 	f.Fields = slices.DeleteFunc(f.Fields, func(field schema.Field) bool { return slices.Contains(perCaller, field.Name) })
 	return f

@@ -42,6 +42,7 @@ var pluginSchema = &schema.Schema{
 			schema.Field{Name: "tls_sni", Type: schema.String}.Described("SNI to send. Defaults to host."),
 			schema.CustomFieldsByLua(),
 			schema.SSLVerify(),
+			schema.Queue().AsOptional().AsUnsupported().AsExtra(),
 		).With(schema.Public, "tls_sni"),
 	},
 }

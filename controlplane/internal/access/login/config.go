@@ -59,7 +59,7 @@ var (
 	unusedLDAPField = regexp.MustCompile(`^(cache_ttl|authenticated_groups_delimiter|admin_require_verified_email)$`)
 	// proxyField matches the plugins' fields that apply only to proxied requests.
 	proxyField = regexp.MustCompile(
-		`^((anonymous|auth_methods|response_mode|credential_claim)$|(consumer|login|logout|upstream|downstream|unauthorized|forbidden|unexpected)_)`,
+		`^((anonymous|auth_methods|response_mode|credential_claims?)$|(consumer|login|logout|upstream|downstream|unauthorized|forbidden|unexpected)_)`,
 	)
 )
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/sluice-gateway/sluice/shared/entity"
@@ -75,5 +76,35 @@ func TestOnlyKongsFieldsBecomeVisible(t *testing.T) {
 	}
 	if compared == 0 {
 		t.Error("the reference has no schemas")
+	}
+}
+
+// Kong 3.15 would refuse a dump that has the fields of later versions.
+func TestLaterFieldsStayHidden(t *testing.T) {
+	for name, paths := range map[string]string{
+		"ai-prompt-guard":                "continue_on_detection rejection_mode",
+		"basic-auth":                     "principals_cache",
+		"forward-proxy":                  "allow_response_buffering keepalive_idle_timeout keepalive_pool_size",
+		"graphql-rate-limiting-advanced": "custom_key",
+		"json-threat-protection":         "scan_multipart_parts",
+		"key-auth":                       "principals_cache",
+		"openid-connect":                 "principals_cache principals.actors principals.jit",
+		"opentelemetry":                  "client_certificate metrics.enable_credential_attribute metrics.max_export_batch_size",
+		"prometheus":                     "config_risk_metrics",
+		"rate-limiting":                  "custom_key",
+		"rate-limiting-advanced":         "custom_key missing_identifier_behavior",
+		"response-ratelimiting":          "custom_key",
+		"tcp-log":                        "queue",
+	} {
+		config := Of("3.15").Published(plugins.Bundled().ByName(name).Schema).Field("config")
+		for path := range strings.FieldsSeq(paths) {
+			f := config
+			for step := range strings.SplitSeq(path, ".") {
+				f = &f.Fields[slices.IndexFunc(f.Fields, func(member schema.Field) bool { return member.Name == step })]
+			}
+			if !f.Extra {
+				t.Errorf("%s shows %s: add it to laterFields", name, path)
+			}
+		}
 	}
 }

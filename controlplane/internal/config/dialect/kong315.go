@@ -3,16 +3,20 @@ package dialect
 import "regexp"
 
 var (
-	// fields315 matches the Extra fields that Kong 3.15 has, except for those that ownFields or fields316 matches.
+	// fields315 matches the Extra fields that Kong 3.15 has, except for those that ownFields or laterFields matches.
 	fields315 = regexp.MustCompile(`\.config\.|^(services\.tls_sans|targets\.failover|keys\.x5t|upstreams\.sticky_sessions_cookie(_path)?|` +
 		`plugins\.(consumer_group|ordering|condition|partials))$`)
 	ownFields = regexp.MustCompile(`\.(cluster_nodes|sentinel_\w+|allow_requested_method|preflight_exposed_headers|access_logs_endpoint|` +
 		`stored_objects|images|allow_websocket|path_spelling|policy_only|key_in_bearer|` +
 		`require_access_token|extra_audiences|counted_statuses|` +
 		`options\.response_streaming|mcp_tools|tool_prefix|optional_body|indexed_arrays)$|^env\.config\.\w*ttl$|^acme\.config\.profile$`)
-	fields316 = regexp.MustCompile(`\.(allow_when|deny_when|cache_by_principal|rfc9457_error_response|enforcement_mode|protected_resource_metadata|` +
+	// laterFields matches the fields that Kong added in 3.16 and 3.17.
+	laterFields = regexp.MustCompile(`\.(allow_when|deny_when|cache_by_principal|rfc9457_error_response|enforcement_mode|protected_resource_metadata|` +
 		`enable_principal_attribute|client\.private_key_jwt_\w+|queue\.(failure_threshold|breaker_cooldown)|cloud_authentication\.oauth)$|` +
-		`^request-transformer-advanced\.config\.max_request_body_size$`)
+		`\.(custom_key|missing_identifier_behavior|continue_on_detection|rejection_mode|scan_multipart_parts|config_risk_metrics|` +
+		`principals_cache|principals\.(actors|jit)|enable_credential_attribute|max_export_batch_size)$|` +
+		`^forward-proxy\.config\.(allow_response_buffering|keepalive_\w+)$|^opentelemetry\.config\.client_certificate$|` +
+		`^tcp-log\.config\.queue(\.|$)|^request-transformer-advanced\.config\.max_request_body_size$`)
 )
 
 func kong315() *Dialect {
@@ -51,7 +55,7 @@ func kong315() *Dialect {
 			"basic-auth.config.brute_force_protection", "basic-auth.config.brute_force_protection.redis",
 		},
 		has: func(path string) bool {
-			return fields315.MatchString(path) && !ownFields.MatchString(path) && !fields316.MatchString(path)
+			return fields315.MatchString(path) && !ownFields.MatchString(path) && !laterFields.MatchString(path)
 		},
 	}
 }

@@ -17,7 +17,7 @@ func WindowsConfig(more ...schema.Field) schema.Field {
 
 // ConfigField returns the schema of [Options].
 func ConfigField() schema.Field {
-	identifier := schema.OneOf("ip", "credential", "consumer", "service", "header", "path", "consumer-group", "route").And(byTool)
+	identifier := schema.OneOf("ip", "credential", "consumer", "service", "header", "path", "consumer-group", "route").And(byTool).Except("principal")
 	compound := schema.ArrayOf(identifier).Named("compound_identifier").Described("Identifiers whose combination is counted. Replaces identifier.")
 	compound.LenMax = new(len(identifier.OneOf))
 	number := func(name string, value int, description string) schema.Field {
@@ -31,6 +31,8 @@ func ConfigField() schema.Field {
 		toolsField(),
 		schema.OneOf("consumer.id", "consumer.username", "consumer.custom_id").Named("counter_key").
 			Described("Attribute that identifies a consumer. Defaults to the ID."),
+		schema.CustomKey(),
+		schema.OneOf("ip", "fixed_key", "reject", "skip").Named("missing_identifier_behavior").Defaults("ip").AsUnsupported().AsExtra(),
 	}, counter.Fields(), []schema.Field{
 		{
 			Name:        "error_message",
