@@ -45,11 +45,12 @@ func (l *listing) filterByAuthentication(value string) (err error) {
 // may not list them all gets null.
 func (l *listing) addAuthentication(routes []schema.Object, body schema.Object) (err error) {
 	names := []string{}
-	for _, name := range l.api.o.Plugins.Names() {
-		if l.api.o.Plugins.Role(name) == pdk.RoleAuthentication {
-			names = append(names, name)
+	for _, p := range l.api.o.Plugins.Available() {
+		if l.api.o.Plugins.Role(p.Name) == pdk.RoleAuthentication {
+			names = append(names, p.Name)
 		}
 	}
+	slices.Sort(names)
 	body[memberAuthenticationPlugins] = names
 
 	body[paramAuthentication] = nil

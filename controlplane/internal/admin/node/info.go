@@ -90,7 +90,11 @@ func (a *API) handleRoot(c *rest.Call) (rest.Response, error) {
 		if v == "" {
 			v = a.o.Dialect.Version()
 		}
-		available[p.Name] = schema.Object{"version": v, "priority": p.Priority}
+		entry := schema.Object{"version": v, "priority": p.Priority}
+		if p.Traits.CloneOf != "" {
+			entry["ref"] = p.Traits.CloneOf
+		}
+		available[p.Name] = entry
 	}
 
 	configuration := map[string]any{}
@@ -143,11 +147,12 @@ func (a *API) configuredPlugins(c *rest.Call) ([]string, error) {
 	}
 
 	names := []string{}
-	for _, name := range a.o.Plugins.Names() {
-		if slices.Contains(stored, name) {
-			names = append(names, name)
+	for _, p := range a.o.Plugins.Available() {
+		if slices.Contains(stored, p.Name) {
+			names = append(names, p.Name)
 		}
 	}
+	slices.Sort(names)
 	return names, nil
 }
 

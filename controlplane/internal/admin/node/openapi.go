@@ -44,7 +44,7 @@ func (a *API) Operations() openapi.Operations {
 }
 
 func rootSchema() openapi.Schema {
-	available := openapi.Object(openapi.Members{"version": openapi.String, "priority": openapi.Integer})
+	available := openapi.Object(openapi.Members{"version": openapi.String, "priority": openapi.Integer, "ref?": openapi.String})
 	return openapi.Object(openapi.Members{
 		"version":        openapi.String,
 		"sluice_version": openapi.String,
