@@ -1,7 +1,7 @@
 // Navigation items: Kong Manager's, with the same names, and those specific to Sluice.
 import {
-  CloudUploadIcon, DashboardIcon, GroupsIcon, KeyIcon, LockIcon, PeopleIcon, PlugIcon, RouteIcon, SecurityIcon, ServicesIcon, StackIcon,
-  VerifiedIcon, WebIcon,
+  CloudUploadIcon, CodeIcon, CopyIcon, DashboardIcon, GroupsIcon, KeyIcon, LockIcon, PeopleIcon, PlugIcon, RouteIcon, SecurityIcon,
+  ServicesIcon, StackIcon, VerifiedIcon, WebIcon,
 } from '@kong/icons'
 import { computed, type Component } from 'vue'
 import { may, type Area } from '@/api/rights'
@@ -28,6 +28,8 @@ const items: NavItem[] = [
   { route: 'consumer-list', entity: 'consumer', name: 'Consumers', icon: PeopleIcon, group: groups.gateway },
   { route: 'consumer-group-list', entity: 'consumer-group', name: 'Consumer Groups', icon: GroupsIcon, group: groups.gateway },
   { route: 'plugin-list', entity: 'plugin', name: 'Plugins', icon: PlugIcon, group: groups.gateway },
+  { route: 'custom-plugin-list', entity: 'custom-plugin', name: 'Custom Plugins', icon: CodeIcon, group: groups.gateway, area: 'configuration' },
+  { route: 'cloned-plugin-list', entity: 'cloned-plugin', name: 'Cloned Plugins', icon: CopyIcon, group: groups.gateway, area: 'configuration' },
   { route: 'upstream-list', entity: 'upstream', name: 'Upstreams', icon: CloudUploadIcon, group: groups.gateway },
   { route: 'certificate-list', entity: 'certificate', name: 'Certificates', icon: SecurityIcon, group: groups.gateway, keywords: 'https tls ssl' },
   { route: 'ca-certificate-list', entity: 'ca-certificate', name: 'CA Certificates', icon: VerifiedIcon, group: groups.secrets },

@@ -13,7 +13,8 @@ export interface Info {
     [key: string]: unknown
   }
   plugins?: {
-    available_on_server?: Record<string, unknown>
+    /** A clone has the name of its original in ref. */
+    available_on_server?: Record<string, { priority: number, ref?: string }>
     enabled_in_cluster?: string[]
   }
 }

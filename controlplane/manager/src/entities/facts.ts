@@ -84,6 +84,10 @@ export const key = (e: Entity): Facts => ({ 'Key ID': e.kid, Format: e.jwk ? 'JW
 
 export const keySet = (e: Entity): Facts => ({ Keys: children(`key-sets/${e.id}/keys`, linkTo('key')) })
 
+export const customPlugin = (e: Entity): Facts => ({ Role: e.role ?? 'policy' })
+
+export const clonedPlugin = (e: Entity): Facts => ({ 'Clone of': e.ref, Priority: String(e.priority ?? 'That of the original') })
+
 export function plugin(e: Entity): Facts {
   const catalog = adminAPI.get<{ hints: Record<string, Hints> }>('plugins/enabled', { params: { extra: true } })
   const own = scopes.filter(({ field }) => e[field])

@@ -171,6 +171,14 @@ export const forms: Record<string, FormSpec> = {
     fields: () => ({ kid: { label: 'Key ID', testID: 'key-form-id' }, set: { label: 'Key set' } }),
   },
   'key-set': simple('key_sets', 'set', 'key-set', '*'),
+  'custom-plugin': {
+    ...simple('custom_plugins', 'custom_plugin', 'custom-plugin', 'name schema handler tags', { multiline: list('schema handler') }),
+    fields: () => ({ role: { hidden: true } }),
+  },
+  'cloned-plugin': {
+    ...simple('cloned_plugins', 'cloned_plugin', 'cloned-plugin', '*'),
+    fields: () => ({ ref: { label: 'Clone of', placeholder: 'ip-restriction' } }),
+  },
 }
 
 export const partialForm: FormSpec = { ...simple('partials', 'partial', 'partial', 'name type config tags'), subschema: { key: 'type' } }

@@ -75,6 +75,20 @@ export const kinds: Kind[] = [
     facts: facts.keySet,
     nameOf: (e) => e.name,
   },
+  {
+    key: 'custom-plugin', path: 'custom-plugins', collection: 'custom-plugins', title: 'Custom Plugin', titles: 'Custom Plugins',
+    about: 'Lua plugins whose code is a part of the configuration. Every workspace can configure them under Plugins.',
+    facts: facts.customPlugin,
+    writeArea: 'configuration',
+    nameOf: (e) => e.name,
+  },
+  {
+    key: 'cloned-plugin', path: 'cloned-plugins', collection: 'cloned-plugins', title: 'Cloned Plugin', titles: 'Cloned Plugins',
+    about: 'A clone is a second name for a bundled plugin, so that two of its configs can run for one request. Every workspace can configure it under Plugins.',
+    facts: facts.clonedPlugin,
+    writeArea: 'configuration',
+    nameOf: (e) => e.name,
+  },
 ]
 
 /** Returns the kind with the given key, or throws if there is none. */

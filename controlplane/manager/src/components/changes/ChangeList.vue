@@ -6,6 +6,7 @@ import ChangeEffect from '@/components/impact/ChangeEffect.vue'
 import ChangeImpact from '@/components/impact/ChangeImpact.vue'
 import { count } from '@/format'
 import type { Counts, Effect, EntityChange, FieldChange, Impact, Lockout } from './changes'
+import LineChanges from './LineChanges.vue'
 
 const props = defineProps<{
   entities: EntityChange[]
@@ -52,6 +53,7 @@ const withNames = (f: FieldChange, shown: string) =>
 const text = (f: FieldChange, v: unknown) => v === undefined || v === null
   ? 'not set'
   : f.secret && v === '******' ? '(secret)' : typeof v === 'string' ? v : JSON.stringify(v)
+const hasLines = (f: FieldChange) => !f.secret && [f.before, f.after].some((v) => typeof v === 'string' && v.includes('\n'))
 </script>
 
 <template>
@@ -102,7 +104,16 @@ const text = (f: FieldChange, v: unknown) => v === undefined || v === null
           :key="f.field"
         >
           <dt>{{ f.field }}</dt>
-          <dd>
+          <dd
+            v-if="hasLines(f)"
+            class="wide"
+          >
+            <LineChanges
+              :after="String(f.after ?? '')"
+              :before="String(f.before ?? '')"
+            />
+          </dd>
+          <dd v-else>
             <del v-if="c.operation !== 'create'"><span class="sluice-hidden">before: </span>{{ withNames(f, text(f, f.before)) }}</del>
             <ins v-if="c.operation !== 'delete'"><span class="sluice-hidden">after: </span>{{ withNames(f, text(f, f.after)) }}</ins>
           </dd>
@@ -182,6 +193,10 @@ dt {
 dd {
   margin: 0;
   overflow-wrap: anywhere;
+}
+
+.wide {
+  grid-column: 1 / -1;
 }
 
 del {

@@ -17,7 +17,7 @@ const idOf = (reference: unknown) => (reference as Entity | null | undefined)?.i
 function linkTo(collection: string, entity: Entity): Link[] {
   const key = kindOfSchema(collection)
   const kind = kinds.find((candidate) => candidate.key === key)
-  const label = `Open ${nounOf(collection)} "${nameOf(entity) ?? entity.id!.slice(0, 8)}"`
+  const label = `Open ${nounOf(collection.replace('-', '_'))} "${nameOf(entity) ?? entity.id!.slice(0, 8)}"`
   if (key === 'plugin') {
     return [{ label, to: { name: 'plugin-detail', params: { id: entity.id, pluginType: String(entity.name) } } }]
   }
@@ -36,11 +36,12 @@ async function holdersOf(body: ErrorBody, collection: string): Promise<Entity[]>
 
   // The value of another kind may be a secret, which must stay out of URLs.
   const [taken] = takenOf(body)
-  if (!taken || !kinds.some((kind) => kind.key === kindOfSchema(collection))) {
+  const kind = kinds.find(({ key }) => key === kindOfSchema(collection))
+  if (!taken || !kind) {
     return []
   }
   const [field, value] = taken
-  const { data } = await adminAPI.get<Page<Entity>>(collection.replace('key_sets', 'key-sets'), { params: { search: value, size: 1000 } })
+  const { data } = await adminAPI.get<Page<Entity>>(kind.collection, { params: { search: value, size: 1000 } })
   return data.filter((entity) => entity[field] === value)
 }
 

@@ -3,6 +3,7 @@ import type { Layout, List } from '@/components/list/list'
 import type { Kind } from '../kind'
 import { consumerGroups, consumers } from './consumers'
 import { routes, services, upstreams } from './gateway'
+import { clonedPlugins, customPlugins } from './plugins'
 import { caCertificates, certificates, keys, keySets, snis, vaults } from './secrets'
 
 const layouts: Record<string, Layout> = {
@@ -17,6 +18,8 @@ const layouts: Record<string, Layout> = {
   vault: vaults,
   key: keys,
   'key-set': keySets,
+  'custom-plugin': customPlugins,
+  'cloned-plugin': clonedPlugins,
 }
 
 export const listOf = ({ key, nameOf, writeArea }: Kind): List => ({ nameOf, writeArea, ...layouts[key]! })

@@ -1,6 +1,7 @@
 // What the list and the catalog of plugins find a plugin by.
 import { useInfo } from '@/api/info'
 import type { Query } from '@/components/list/list'
+import { originalOf } from './defined'
 import { titleOf } from './titles'
 
 /** Other words that users search for a plugin by. "quotas" is listed because other pages call a limiter's limits quotas. */
@@ -48,14 +49,17 @@ function hasWords(search: string, ...texts: string[]): boolean {
   return search.toLowerCase().split(/\s+/).every((word) => text.includes(word))
 }
 
+/** A clone is also found by the names of its original. */
+const namesOf = (name: string) => [name, originalOf(name), titleOf(originalOf(name))]
+
 /** Whether each word of a search is in a plugin's name, title, synonyms or description. */
 export const matchesPlugin = (search: string, name: string, description = ''): boolean =>
-  hasWords(search, name, titleOf(name), synonymsOf(name), description)
+  hasWords(search, ...namesOf(name), synonymsOf(originalOf(name)), description)
 
 /** The plugins that a search names. Synonyms are a fallback, because their plugins' names share little to search by. */
 function namesFor(search: string): string[] {
   const all = Object.keys(useInfo().info.value.plugins?.available_on_server ?? {})
-  const named = all.filter((name) => hasWords(search, name, titleOf(name)))
+  const named = all.filter((name) => hasWords(search, ...namesOf(name)))
   return named.length ? named : all.filter((name) => matchesPlugin(search, name))
 }
 

@@ -1,17 +1,15 @@
 <script setup lang="ts">
 // A consumer's credentials of each type. They can be created before their plugin.
-import { computed, onMounted, ref } from 'vue'
-import { loadInfo, useInfo } from '@/api/info'
+import { computed } from 'vue'
+import { useInfo } from '@/api/info'
+import { originalOf, useCurrentPlugins } from '@/entities/plugins/defined'
 import CredentialList from './CredentialList.vue'
 import { credentials, type Credential } from './credentials'
 
 const { info } = useInfo()
+const { loading } = useCurrentPlugins()
 
-const known = ref(false)
-// A plugin may have been added since the page was loaded.
-onMounted(() => loadInfo(true).catch(() => undefined).finally(() => { known.value = true }))
-
-const inUse = (c: Credential) => !!info.value.plugins?.enabled_in_cluster?.includes(c.plugin)
+const inUse = (c: Credential) => !!info.value.plugins?.enabled_in_cluster?.map(originalOf).includes(c.plugin)
 // The types in use come first, then keys, which most people start with.
 const rank = (c: Credential) => inUse(c) ? 0 : c.plugin === 'key-auth' ? 1 : 2
 const available = computed(() => credentials.filter((c) => c.plugin in (info.value.plugins?.available_on_server ?? {})).sort((a, b) => rank(a) - rank(b)))
@@ -19,7 +17,7 @@ const available = computed(() => credentials.filter((c) => c.plugin in (info.val
 
 <template>
   <CredentialList
-    v-for="credential in known ? available : []"
+    v-for="credential in loading ? [] : available"
     :key="credential.plugin"
     :credential="credential"
   >

@@ -10,11 +10,13 @@ import PageHeader from '@/components/PageHeader.vue'
 import { useDetail } from '@/entities/detail'
 import * as facts from '@/entities/facts'
 import { sourceOf } from '@/entities/source'
+import { cloneNoteOf, useCurrentPlugins } from '@/entities/plugins/defined'
 import { scopeOf } from '@/entities/plugins/scope'
 
 const route = useRoute()
 const type = String(route.params.pluginType)
 const scope = scopeOf(route.query)
+useCurrentPlugins()
 const { detail, failure, reload } = useDetail({
   schema: 'plugins',
   path: `plugins/${encodeURIComponent(String(route.params.id))}`,
@@ -26,7 +28,10 @@ const source = computed(() => loaded.value ? sourceOf(loaded.value) : '')
 </script>
 
 <template>
-  <PageHeader :title="`Plugin: ${type}`">
+  <PageHeader
+    :about="cloneNoteOf(type)"
+    :title="`Plugin: ${type}`"
+  >
     <HeaderBackButton entity="plugin" />
     <HeaderEditButton
       v-if="loaded && !source"

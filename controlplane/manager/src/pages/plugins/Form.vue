@@ -13,6 +13,7 @@ import { usePastedExclusions } from './pasted'
 import { isLimiter, useClusterProposal } from './quota'
 import ReplacedBy from './ReplacedBy.vue'
 import { loadSlot, ownValues, pluginSchema } from './schema'
+import { cloneNoteOf, useCurrentPlugins } from '@/entities/plugins/defined'
 import { scopeOf } from '@/entities/plugins/scope'
 
 const route = useRoute()
@@ -22,6 +23,7 @@ const { redirect, cancel } = useBack()
 const type = String(route.params.pluginType)
 const id = String(route.params.id ?? '')
 const scope = scopeOf(route.query)
+useCurrentPlugins()
 
 const values = shallowRef<Values>({})
 const { data, error } = useLoaded(async () => {
@@ -62,6 +64,8 @@ if (type === 'firewall') {
   usePastedExclusions(values)
 }
 
+const about = computed(() => [cloneNoteOf(type), memberOf(schema.value, 'config')?.hints?.summary].filter(Boolean).join('. '))
+
 function saved(plugin: Values) {
   const page = scope
     ? { name: `${scope.kind}-detail-plugins`, params: { id: scope.id } }
@@ -72,7 +76,7 @@ function saved(plugin: Values) {
 
 <template>
   <PageHeader
-    :about="memberOf(schema, 'config')?.hints?.summary"
+    :about="about"
     :title="`${id ? 'Edit' : 'New'} Plugin: ${type}`"
   />
   <ReplacedBy

@@ -7,10 +7,12 @@ import { useBack } from '@/composables/useBack'
 import type { Entity } from '@/entities/kind'
 import { plugins } from '@/entities/lists/plugins'
 import PluginChain from '@/pages/routes/PluginChain.vue'
+import { useCurrentPlugins } from '@/entities/plugins/defined'
 import { scopes } from '@/entities/plugins/scope'
 
 const props = defineProps<{ scope?: string }>()
 const { here } = useBack()
+useCurrentPlugins()
 
 const scope = scopes.find((s) => s.kind === props.scope)
 const id = scope ? String(useRoute().params.id) : ''

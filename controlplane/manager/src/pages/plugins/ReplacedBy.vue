@@ -9,6 +9,7 @@ import { valueAt, withValue } from '@/components/form/values'
 import type { ListPage } from '@/components/list/list'
 import { useQuery } from '@/composables/useQuery'
 import { plugins } from '@/entities/lists/plugins'
+import { originalOf } from '@/entities/plugins/defined'
 import { idOf, scopes } from '@/entities/plugins/scope'
 
 const props = defineProps<{ name: string, isLimiter: boolean }>()
@@ -53,14 +54,13 @@ const hasCallers = computed(() => isGeneral.value && all.value.some(({ isPerCall
 /** No bundled authentication plugin has a higher priority. */
 const authenticationPriority = 2000
 const { info } = useInfo()
-const isBeforeLogin = computed(() => {
-  const plugin = info.value.plugins?.available_on_server?.[props.name] as { priority?: number } | undefined
-  return (plugin?.priority ?? 0) > authenticationPriority
-})
+const isBeforeLogin = computed(() => (info.value.plugins?.available_on_server?.[props.name]?.priority ?? 0) > authenticationPriority)
 
 const twins: Record<string, string> = { 'rate-limiting': 'rate-limiting-advanced', 'rate-limiting-advanced': 'rate-limiting' }
 const twin = computed(() => ({
-  name: 'plugin-create', params: { pluginType: twins[props.name] }, query: Object.fromEntries(scope.value.map(({ parameter, id }) => [parameter, id])),
+  name: 'plugin-create',
+  params: { pluginType: twins[originalOf(props.name)] },
+  query: Object.fromEntries(scope.value.map(({ parameter, id }) => [parameter, id])),
 }))
 
 function runFirst(event: Event) {

@@ -6,6 +6,7 @@ import { adminAPI } from '@/api/client'
 import type { Hints } from '@/api/schemas'
 import { useQuery } from '@/composables/useQuery'
 import PageHeader from '@/components/PageHeader.vue'
+import { cloneNoteOf, useCurrentPlugins } from '@/entities/plugins/defined'
 import { scopeOf } from '@/entities/plugins/scope'
 import { matchesPlugin } from '@/entities/plugins/search'
 import { titleOf } from '@/entities/plugins/titles'
@@ -16,6 +17,7 @@ const { query } = useRoute()
 const scope = scopeOf(query)
 const search = ref('')
 const { data, error } = useQuery(['catalog'], () => adminAPI.get<Catalog>('plugins/enabled', { params: { extra: true } }))
+useCurrentPlugins()
 
 /** The categories that most users need. The others follow in alphabetical order. */
 const leading = ['Authentication', 'Security', 'Traffic control', 'Transformations', 'Metrics and tracing', 'Logging']
@@ -66,6 +68,7 @@ const categories = computed(() => {
       >
         <b>{{ titleOf(name) }}</b>
         <span v-if="titleOf(name) !== name"><code>{{ name }}</code></span>
+        <span v-if="cloneNoteOf(name)">{{ cloneNoteOf(name) }}</span>
         <span>{{ summary }}</span>
       </router-link>
     </div>

@@ -4,6 +4,7 @@ import { computed, ref, useId } from 'vue'
 import { adminAPI } from '@/api/client'
 import { useLoaded } from '@/components/form/load'
 import SecretText from '@/components/SecretText.vue'
+import { originalOf, useCurrentPlugins } from '@/entities/plugins/defined'
 import { titleOf } from '@/entities/plugins/titles'
 import { curlOf, isSendable, parseAddress, urlOf } from './curl'
 import type { Example } from './example'
@@ -14,9 +15,10 @@ const props = defineProps<{ example: Example, apiKey?: string }>()
 const id = useId()
 const keyPlaceholder = 'YOUR_KEY'
 
+useCurrentPlugins()
 const { data: logins } = useLoaded(() => adminAPI.get<{ authentication_plugins?: string[] }>('routes', { params: { size: 1, expand: 'authentication' } }))
 const enforced = computed(() => props.example.plugins.filter((step) => !step.log_only && step.condition_met !== false))
-const keyAuth = computed(() => enforced.value.find((step) => step.name === 'key-auth'))
+const keyAuth = computed(() => enforced.value.find((step) => originalOf(step.name) === 'key-auth'))
 
 /** The sample with the key in its header, if it takes one. */
 const keyed = computed((): Sample | undefined => {

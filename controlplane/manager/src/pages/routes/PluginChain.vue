@@ -4,6 +4,7 @@ import { adminAPI } from '@/api/client'
 import EntityLink from '@/components/EntityLink.vue'
 import PlainTable from '@/components/PlainTable.vue'
 import { useQuery } from '@/composables/useQuery'
+import { cloneNoteOf } from '@/entities/plugins/defined'
 
 interface Step { name: string, id?: string, scope?: string, log_only: boolean, conditional: boolean, consumer_configs: number }
 interface Chain { service: { id: string } | null, plugins: Step[] }
@@ -11,6 +12,7 @@ interface Chain { service: { id: string } | null, plugins: Step[] }
 const props = defineProps<{ route: string }>()
 const { data, error } = useQuery(['plugin chain', props.route], () => adminAPI.get<{ data: Chain[] }>(`routes/${encodeURIComponent(props.route)}/plugin-chain`))
 const remarks = (step: Step) => [
+  cloneNoteOf(step.name),
   step.log_only && 'log-only',
   step.conditional && 'has a condition',
   step.consumer_configs && `configs for consumers or groups: ${step.consumer_configs}`,
