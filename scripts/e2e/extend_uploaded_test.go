@@ -77,8 +77,8 @@ func TestUploadedPlugin(t *testing.T) {
 	c.must("PATCH", "/plugins/mine", object{"config": object{"text": "later"}}, 200)
 	n.awaitResponse("/api", 200, "v19 later")
 
-	c.expectBadRequest("DELETE", "/custom-plugins/stamp", nil, "delete plugin mine first")
-	c.expectBadRequest("PATCH", "/custom-plugins/stamp", object{"name": "other"}, "'stamp' is in use")
+	c.expectBadRequest("DELETE", "/custom-plugins/stamp", nil, "stamp is still referenced by plugins")
+	c.expectBadRequest("PATCH", "/custom-plugins/stamp", object{"name": "other"}, "stamp is still referenced by plugins")
 	c.must("DELETE", "/plugins/mine", nil, 204)
 	c.must("DELETE", "/custom-plugins/stamp", nil, 204, waitForAll)
 	c.expectBadRequest("POST", "/plugins", object{"name": "stamp"}, "not enabled")
@@ -172,7 +172,7 @@ func TestOneFileDefinesAndUsesPlugins(t *testing.T) {
 		c.nodes[0].awaitResponse("/api", 200, "file 1.10")
 
 		withoutDefinition, _, _ := strings.Cut(definingFile("http://127.0.0.1"), "custom_plugins:")
-		expectAllWords(t, c.cli().mustFail("apply", "--yes", saveText(t, file, withoutDefinition)), "'stamp' is in use")
+		expectAllWords(t, c.cli().mustFail("apply", "--yes", saveText(t, file, withoutDefinition)), "stamp is still referenced by plugins")
 	})
 }
 

@@ -66,7 +66,7 @@ func (c *check) checkUse(o schema.Object, plugins *pluginset.Set) error {
 		switch {
 		case was == nil:
 		case now == nil && name == own:
-			return c.refuse(was, "name", fmt.Sprintf("'%s' is in use: delete %s first", name, describe(o)))
+			return c.blame(was, "", reject.StillReferenced(was.Kind, name, "plugins", schema.GetString(o, "id")))
 		case now == nil && plugins.ByName(name) == nil:
 			return c.refuse(was, "name", fmt.Sprintf("'%s' is in use: remove it from the ordering of %s first", name, describe(o)))
 		case now != nil && name == own && now.Ref != was.Ref:
@@ -91,7 +91,10 @@ func schemaCode(d *pluginset.Definition) string {
 }
 
 func (c *check) refuse(d *pluginset.Definition, field, reason string) error {
-	err := schema.Violate(field, schema.Shorten(reason))
+	return c.blame(d, field, schema.Violate(field, schema.Shorten(reason)))
+}
+
+func (c *check) blame(d *pluginset.Definition, field string, err error) error {
 	if c.isBulk {
 		return &store.EntityError{Kind: d.Kind, ID: d.ID, Field: field, Err: err}
 	}
