@@ -22,6 +22,8 @@ type caller struct {
 	anonymous *entity.Consumer
 	// verified holds the values that MarkVerified received.
 	verified [4]string
+	// claims are those of the last token that a login has verified.
+	claims tokenClaims
 }
 
 // SharedCredential is implemented by a [Credential.Entity] that many users may share, such as the key of
@@ -163,6 +165,7 @@ func (c caller) clone() caller {
 	c.attributes = strings.Clone(c.attributes)
 	c.key = strings.Clone(c.key)
 	c.label = strings.Clone(c.label)
+	c.claims.token = strings.Clone(c.claims.token)
 	clear(c.verified[:])
 	return c
 }

@@ -106,6 +106,11 @@ type AccessHost interface {
 	// RecordAuthFailure records why a request continues as the anonymous consumer. The reason is reported if
 	// the request is refused later.
 	RecordAuthFailure(reason, message string)
+	// NamedClaims returns the claims that conditions and templates name, sorted. A session must have those in needed
+	// to admit this request. A new one keeps those in kept, which are the whole workspace's. Either may have [AllClaims].
+	//
+	// For bundled plugins.
+	NamedClaims() (needed, kept []string)
 }
 
 // SubrequestHost relates a request to its parent, if a plugin has sent it to the node's own routes.
@@ -157,6 +162,8 @@ func (noHost) CallValue(any) any             { return nil }
 func (h noHost) LatestView() View            { return h.x.View }
 func (noHost) FilterRequestHeaders(*Header)  {}
 func (noHost) RecordAuthFailure(_, _ string) {}
+
+func (noHost) NamedClaims() (needed, kept []string) { return nil, nil }
 
 func (noHost) CallContext() (context.Context, context.CancelCauseFunc) {
 	return context.Background(), func(error) {}

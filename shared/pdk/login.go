@@ -67,6 +67,9 @@ func (x *Exchange) CallerSince(before *Caller) (c Caller, authenticated bool) {
 	if c.details.key == before.details.key {
 		c.details.key = ""
 	}
+	if c.details.claims == before.details.claims {
+		c.details.claims = tokenClaims{}
+	}
 	return c, distinguished || firstCredential
 }
 
@@ -126,6 +129,9 @@ func (x *Exchange) AdoptCaller(c *Caller) {
 	if c.details.key != "" {
 		x.caller.key = c.details.key
 		x.caller.nameStart = c.details.nameStart
+	}
+	if c.details.claims.source != nil {
+		x.caller.claims = c.details.claims
 	}
 	x.LabelCaller(c.details.label)
 }

@@ -181,6 +181,9 @@ type Phases struct {
 	// to that backend through its other routes.
 	// For bundled plugins.
 	Vouches []string
+	// Claims names the top-level claims that the config reads from [Exchange.Claims], so that sessions keep them.
+	// For bundled plugins.
+	Claims []string
 }
 
 // CertificateRequest describes how a TLS handshake requests a client certificate.

@@ -43,6 +43,7 @@ func TestManifestsDeclareWhatRolesNeed(t *testing.T) {
 		apart := len(m.Logins) > 0 && m.Logins[0].Cached != "together" && m.Logins[0].Counted != "together"
 		for what, missing := range map[string]bool{
 			"logins, the first of which keeps users apart": p.Role == pdk.RoleAuthentication && !apart,
+			"a login with claims":                          p.Traits.VerifiesTokens && m.Logins[0].Claims == nil,
 			"denials or no_denials":                        p.Role != pdk.RoleOptional && len(m.Denials)+len(m.Logins) == 0 && m.NoDenials == "",
 			"cache or not_per_caller":                      cache.MatchString(about) && m.Cache == nil && m.NotPerCaller == "",
 			"limiter or not_per_caller":                    limiter.MatchString(about) && m.Limiter == nil && m.NotPerCaller == "",

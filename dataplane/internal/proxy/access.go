@@ -21,7 +21,7 @@ func (p *Proxy) checkAccess(rc *requestContext, x *pdk.Exchange) {
 		redact.CollectPresented(x)
 	}
 
-	if rc.plan.HasVouchedHeaders() && rc.route.Service != nil {
+	if rc.plan.HasVouchedHeaders() {
 		rc.vouched.Find(&x.Request.Header, rc.plan, rc.route)
 	}
 
@@ -115,6 +115,7 @@ func (rc *requestContext) runAccessSteps(steps []plan.Step) {
 		if inst.JudgesAddress {
 			rc.p.LimitedProxies.RecordRule(rc.x, inst.Entity.ID)
 		}
+		rc.precedesClaims = steps[i].PrecedesClaims
 		if !rc.conditionMet(inst) {
 			continue
 		}

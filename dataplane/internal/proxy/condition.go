@@ -37,7 +37,7 @@ func (rc *requestContext) evalCondition(i *plan.Instance) bool {
 	case err == nil:
 	case i.IsLogOnly():
 		rc.p.log.Warn("condition of a log-only plugin failed", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "error", redact.Failure(rc.x, err, i))
-	case rc.isRejected(), rc.needsNoVerdict(i):
+	case rc.isRejected(), rc.needsNoVerdict(i), rc.isAnsweredWithoutClaims(i):
 		// An unauthenticated request has no consumer, so a condition that refers to one fails. That
 		// must not turn the 401 into a 500.
 		rc.p.log.Debug("plugin condition failed on a refused request", "plugin", i.Plugin.Name, "plugin_id", i.Entity.ID, "error", redact.Failure(rc.x, err, i))
@@ -55,6 +55,15 @@ func (rc *requestContext) isRejected() bool {
 	x := rc.x
 	return x.Exited() && x.Response.Status >= 400 && x.Source != pdk.SourceUpstream && !x.Relayed && x.Waited == 0
 }
+
+// isAnsweredWithoutClaims reports whether a config's condition reads claims of a request that got its response before it
+// had any, such as a CORS preflight or a browser that is sent to its login.
+func (rc *requestContext) isAnsweredWithoutClaims(i *plan.Instance) bool {
+	return rc.x.Exited() && !rc.x.HasClaims() && len(i.Condition.Claims()) > 0
+}
+
+// AwaitsClaims implements condition.Plugins. No login runs once the request has a response.
+func (rc *requestContext) AwaitsClaims() bool { return rc.precedesClaims && !rc.x.Exited() }
 
 // PluginState implements condition.Plugins.
 func (rc *requestContext) PluginState(name string) condition.PluginState {

@@ -97,6 +97,8 @@ type requestState struct {
 	hasLatePhase bool
 	// hasCapturePhase is set if a selected plugin has a Capture phase.
 	hasCapturePhase bool
+	// precedesClaims is Step.PrecedesClaims of the step whose condition is being evaluated.
+	precedesClaims bool
 	// traced is set if an operator traces the request.
 	traced bool
 	// ignoredHTTPS is the result of clientaddr.IgnoresHTTPS.

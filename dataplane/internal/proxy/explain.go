@@ -126,6 +126,7 @@ func (rc *requestContext) explainPlugins(plugins *plan.Chain, routed *explain.Ro
 		runs := true
 		if inst.Condition != nil {
 			var err error
+			rc.precedesClaims = step.PrecedesClaims
 			if runs, err = rc.evalInAnyForm(inst); err == nil {
 				listed.ConditionMet = &runs
 			} else {

@@ -41,6 +41,20 @@ func (host *pluginHost) AfterAccess(prepare func() (apply func())) {
 // AllowHeaderSize implements pdk.UpstreamHost.
 func (host *pluginHost) AllowHeaderSize(bytes int) { host.rc.upstream.MaxHeaderSize = bytes }
 
+// NamedClaims asks for all of the workspace's claims if the plugins of other routes may get to read them.
+func (host *pluginHost) NamedClaims() (needed, kept []string) {
+	rc := host.rc
+	if rc.route == nil {
+		return nil, nil
+	}
+
+	kept = rc.currentPlan().NamedClaims(rc.x.Workspace)
+	if rc.route.Chain.CallsRoutes || rc.verdicts.IsOpen() {
+		return kept, kept
+	}
+	return rc.route.Chain.Claims, kept
+}
+
 // RecordAuthFailure is called by auth.Access, in the access phase of the plugin that was selected last.
 // It copies no text, because most anonymous requests succeed.
 func (host *pluginHost) RecordAuthFailure(reason, message string) {

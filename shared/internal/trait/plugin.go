@@ -75,6 +75,8 @@ type Plugin struct {
 	OptionalLoginIf func(plugin schema.Object) bool
 	// NamesGroups, if not nil, reports whether a plugin entity gives a request groups that need no stored ACL.
 	NamesGroups func(plugin schema.Object) bool
+	// VerifiesTokens means that the plugin calls pdk.Exchange.SetClaims for the tokens that it accepts.
+	VerifiesTokens bool
 	// ChecksCaller means that the plugin can refuse a request for who its consumer is.
 	ChecksCaller bool
 	// NoGuard means that the plugin's job is not to refuse requests, although its role is authorization.

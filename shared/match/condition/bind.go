@@ -15,7 +15,7 @@ import (
 )
 
 // namespaces are the first components of field names.
-var namespaces = []string{"http", "net", "route", "service", "consumer", "consumer_group", "kong", "principal", "plugins"}
+var namespaces = []string{"http", "net", "route", "service", "consumer", "consumer_group", "kong", "principal", "plugins", "access_token"}
 
 // bindFields replaces each use of a field, such as http.headers.x_foo, with a CEL variable of its own,
 // and returns the variables by name. Header, query and plugin names cannot be declared in advance.
@@ -50,12 +50,19 @@ func bindFields(root ast.Expr) (fields map[string]variable, err error) {
 			return
 		}
 
+		var claims []string
+		if claim, isClaim := claimAt(path); isClaim {
+			claims = []string{claim}
+			if len(path) == 3 {
+				name = claimVariable(claim)
+			}
+		}
 		if test {
 			name = "has(" + name + ")"
 			f = f.presenceField()
 		}
 		if _, seen := fields[name]; !seen {
-			fields[name] = variable{f, len(fields)}
+			fields[name] = variable{f, len(fields), claims}
 		}
 		e.SetKindCase(factory.NewIdent(e.ID(), name))
 	}))
@@ -118,7 +125,7 @@ func stringLiteral(e ast.Expr) (string, bool) {
 func (f field) presenceField() field {
 	return field{cel.BoolType, func(in *input) ref.Val {
 		v := f.get(in)
-		if isError(v, pdk.ErrNoCountryData) {
+		if isError(v, pdk.ErrNoCountryData) || isError(v, ErrBeforeLogin) {
 			return v
 		}
 		return types.Bool(v != types.NullValue && !isError(v, errNoKey))

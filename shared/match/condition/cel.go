@@ -41,6 +41,8 @@ type celProgram struct {
 	program cel.Program
 	// fields holds the fields that the condition uses, keyed by CEL variable name.
 	fields map[string]variable
+	// claims is the result of Condition.Claims.
+	claims []string
 	// fallback is the second argument of default(), nil without one.
 	fallback *bool
 }
@@ -49,6 +51,8 @@ type celProgram struct {
 type variable struct {
 	field
 	index int
+	// claims has the name of the claim that the field reads, if any.
+	claims []string
 }
 
 func parseCEL(source string) (*cel.Env, *cel.Ast, error) {
@@ -82,6 +86,7 @@ func compileCEL(source string) (*celProgram, error) {
 	if p.fields, err = bindFields(root); err != nil {
 		return nil, err
 	}
+	p.claims = claimsOf(p.fields)
 
 	var declarations []cel.EnvOption
 	for name, v := range p.fields {
@@ -171,8 +176,8 @@ func (p *celProgram) eval(in *input) (bool, error) {
 	switch {
 	case in.limitErr != nil:
 		return false, fmt.Errorf("%w: %w", ErrLimit, in.limitErr)
-	case in.countryErr != nil: // no fallback, or missing country data could let a denied request through
-		return false, in.countryErr
+	case in.undecidedErr != nil: // no fallback, or missing data could let a denied request through
+		return false, in.undecidedErr
 	case p.fallback != nil:
 		return *p.fallback, nil
 	case err == nil:

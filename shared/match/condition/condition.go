@@ -1,5 +1,5 @@
 // Package condition compiles and evaluates the condition of a plugin. A condition is written either as
-// a route expression (see shared/match/expression) or in CEL, with the fields of Kong 3.15.
+// a route expression (see shared/match/expression) or in CEL, with the fields of Kong 3.15 and the claims of 3.17.
 //
 // A text that is valid in both languages is read as a route expression. Stored conditions therefore
 // keep their meaning, and a node without CEL support either evaluates a condition the same way or
@@ -30,6 +30,8 @@ type Condition struct {
 type Plugins interface {
 	// PluginState returns the state of a plugin. "_" in the name also matches "-".
 	PluginState(name string) PluginState
+	// AwaitsClaims reports whether a plugin that may verify the request's token has yet to run.
+	AwaitsClaims() bool
 }
 
 // PluginState holds the values of the condition fields plugins.NAME.* for one plugin.

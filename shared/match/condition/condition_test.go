@@ -36,6 +36,8 @@ type fakePlugins map[string]condition.PluginState
 
 func (p fakePlugins) PluginState(name string) condition.PluginState { return p[name] }
 
+func (fakePlugins) AwaitsClaims() bool { return false }
+
 // evalCondition evaluates a condition on the sample request, and returns "true", "false", "error" or
 // "limit".
 func evalCondition(t *testing.T, source string) string {

@@ -28,8 +28,10 @@ type input struct {
 	values []ref.Val
 	// limitErr is set when a field was too large to read.
 	limitErr error
-	// countryErr is set when the country was read on a node that has no data.
-	countryErr error
+	// undecidedErr is set when the country was read on a node that has no data, or a claim before the login.
+	undecidedErr error
+	// claims is nil until one is read.
+	claims *pdk.Claims
 }
 
 // ResolveName implements cel.Activation.
@@ -105,6 +107,8 @@ func fixedField(name string) (field, bool) {
 		return consumerGroupsField(func(g *entity.ConsumerGroup) string { return g.Name }), true
 	case "kong.ctx.shared":
 		return sharedContextField(func(x *pdk.Exchange) (any, error) { return kit.SharedTable(x) }), true
+	case claimsField:
+		return allClaimsField(), true
 	// No plugin authenticates a principal, so these are always null.
 	case "principal.id", "principal.display_name":
 		return nullableStringField(func(*input) string { return "" }), true
@@ -142,6 +146,8 @@ func lookupField(path []string) (field, bool) {
 			}
 			return v, err
 		}), true
+	case claimsField:
+		return claimField(name), true
 	case "principal.metadata":
 		return field{cel.DynType, func(*input) ref.Val { return types.WrapErr(fmt.Errorf("%w: %s", errNoKey, name)) }}, true
 	}
@@ -169,7 +175,7 @@ func clientCountry(in *input) ref.Val {
 	code, err := in.x.Country()
 	switch {
 	case err != nil:
-		in.countryErr = err
+		in.undecidedErr = err
 		return types.WrapErr(err)
 	case code == "":
 		return types.NullValue

@@ -90,6 +90,16 @@ func (h *host) RecordAuthFailure(reason, message string) {
 	h.record.AuthFailure = cmp.Or(reason, message)
 }
 
+// NamedClaims returns the claims that the templates of the chain name.
+func (h *host) NamedClaims() (needed, kept []string) {
+	for _, p := range h.chain {
+		needed = append(needed, p.Phases.Claims...)
+	}
+	slices.Sort(needed)
+	needed = slices.Compact(needed)
+	return needed, needed
+}
+
 func (h *host) UseForwardProxy(plain, secure, authorization string) {
 	h.record.PlainProxy = plain
 	h.record.SecureProxy = secure

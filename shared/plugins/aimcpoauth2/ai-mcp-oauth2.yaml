@@ -12,10 +12,12 @@ logins:
     peer:
       body: '{"active": true, "aud": "http://mcp.test", "sub": "{{.FormValue "token" | printf "%.3s"}}", "jti": "{{.FormValue "token"}}"}'
     request: {headers: {Authorization: "Bearer {{.User}}-{{.N}}"}}
+    claims: {sub: ali}
   - variant: one consumer
     config: {resource: "http://mcp.test", authorization_servers: ["http://$PEER"], introspection_endpoint: "http://$PEER", consumer_claim: [client_id]}
     peer: {body: '{"active": true, "aud": "http://mcp.test", "client_id": "app"}'}
     request: {headers: {Authorization: "Bearer {{.User}}"}}
+    claims: {client_id: app}
     counted: together
 calls:
   - config: {resource: "http://mcp.test", authorization_servers: ["http://$PEER"], introspection_endpoint: "http://$PEER"}

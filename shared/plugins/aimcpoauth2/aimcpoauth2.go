@@ -26,9 +26,10 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Traits: trait.Plugin{
-		SendsSecrets: trait.Nowhere,
-		SecretAccess: trait.Reads,
-		Credentials:  secretNames,
+		SendsSecrets:   trait.Nowhere,
+		SecretAccess:   trait.Reads,
+		Credentials:    secretNames,
+		VerifiesTokens: true,
 	},
 }
 
@@ -130,6 +131,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) error {
 	credential := id.credential
 	credential.Entity = idp.Claims(upstream.claims)
 	idp.Admit(x, consumer, credential)
+	x.SetClaims(id, "")
 	x.DistinguishCaller("claims", id.distinction)
 	if groups != nil {
 		x.ConsumerGroups = groups

@@ -32,6 +32,9 @@ type identity struct {
 	headers     []pdk.Field
 }
 
+// Claims implements pdk.ClaimSource. They are those of the client's token, also after an exchange.
+func (id *identity) Claims(pdk.View, string) pdk.Claims { return pdk.Claims{id.upstream.claims} }
+
 // upstreamToken is a token as the upstream and later plugins get it.
 type upstreamToken struct{ authorization, claims string }
 

@@ -29,10 +29,11 @@ var Plugin = &pdk.Plugin{
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials},
 	Traits: trait.Plugin{
-		SendsSecrets: trait.Nowhere,
-		SecretAccess: trait.Blind,
-		Credentials:  secretNames,
-		Anonymous:    "config.anonymous",
+		SendsSecrets:   trait.Nowhere,
+		SecretAccess:   trait.Blind,
+		Credentials:    secretNames,
+		VerifiesTokens: true,
+		Anonymous:      "config.anonymous",
 	},
 }
 
@@ -146,6 +147,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 			WithReason("the credential's consumer does not exist"), nil
 	}
 	auth.Succeed(x, consumer, pdk.Credential{ID: c.ID, ConsumerID: consumer.ID, Key: c.Key, Token: text, Entity: c})
+	x.SetClaims(c, text)
 	x.LabelCaller(token.label(x, consumer))
 	return auth.Failure{}, nil
 }

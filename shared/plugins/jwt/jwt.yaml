@@ -7,9 +7,11 @@ cases:
 logins:
   - entities: {jwt_secrets: [{key: "{{.User}}", secret: secret, consumer: {id: "{{.ID}}"}}]}
     request: {headers: {Authorization: 'Bearer {{printf `{"iss":%q,"iat":%d}` .User .N | jwt "secret"}}'}}
+    claims: {iss: alice}
   - variant: one issuer
     entities: {jwt_secrets: [{key: idp, secret: secret, consumer: {id: $CONSUMER}}]}
     request: {headers: {Authorization: 'Bearer {{printf `{"iss":"idp","uid":%q,"iat":%d}` .User .N | jwt "secret"}}'}}
+    claims: {uid: alice}
     counted: together
   - variant: before key-auth
     with: {key-auth: {}}
@@ -17,4 +19,5 @@ logins:
       jwt_secrets: [{key: idp, secret: secret, consumer: {id: $CONSUMER}}]
       keyauth_credentials: [{key: app, consumer: {id: $CONSUMER}}]
     request: {headers: {Apikey: app, Authorization: 'Bearer {{printf `{"iss":"idp","uid":%q,"iat":%d}` .User .N | jwt "secret"}}'}}
+    claims: {uid: alice}
     counted: together

@@ -13,6 +13,7 @@ logins:
     peer:
       body: '{"active": true, "exp": 99999999999, "sub": "{{.FormValue "token" | printf "%.3s"}}", "jti": "{{.FormValue "token"}}"}'
     request: {headers: {Authorization: "Bearer {{.User}}-{{.N}}"}}
+    claims: {sub: ali}
 calls:
   - config: {access_token_introspection_endpoint: "http://$PEER", access_token_signing: false}
     input: CallerCredential

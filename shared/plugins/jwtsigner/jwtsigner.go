@@ -32,9 +32,10 @@ var Plugin = &pdk.Plugin{
 	Entities:  []*entity.Def{keysets},
 	Endpoints: endpoints,
 	Traits: trait.Plugin{
-		SendsSecrets: trait.Nowhere,
-		SecretAccess: trait.Reads,
-		Credentials:  secretNames,
+		SendsSecrets:   trait.Nowhere,
+		SecretAccess:   trait.Reads,
+		Credentials:    secretNames,
+		VerifiesTokens: true,
 		OptionalLoginIf: func(plugin schema.Object) bool {
 			needsChannel := trait.ConfigSets("channel_token_request_header")(plugin) && !trait.ConfigSets("channel_token_optional")(plugin)
 			return trait.ConfigSets("access_token_optional")(plugin) && !needsChannel
@@ -151,6 +152,10 @@ func (p *plugin) replaceTokens(x *pdk.Exchange) error {
 	for _, t := range tokens {
 		x.DistinguishCaller(t.kind.name, t.distinction)
 		x.MarkVerified(t.credential.Token)
+		isVerified := t.kind.verifier.VerifySignature || t.response != ""
+		if t.kind.name == accessToken && isVerified {
+			x.SetClaims(t.token, "")
+		}
 		if err := t.kind.signer.setHeaders(x, t.token); err != nil {
 			return fmt.Errorf("%s: %w", t.kind.name, err)
 		}

@@ -47,7 +47,9 @@ type verifier struct {
 // token is what a config derives from an authentic token. Requests share it.
 type token struct {
 	// claims is the JSON object to sign.
-	claims      string
+	claims string
+	// response is that of the introspection endpoint, or "".
+	response    string
 	credential  pdk.Credential
 	distinction string
 	label       string
@@ -60,6 +62,9 @@ type token struct {
 
 	signed atomic.Pointer[signedToken]
 }
+
+// Claims implements pdk.ClaimSource.
+func (t *token) Claims(pdk.View, string) pdk.Claims { return pdk.Claims{t.response, t.claims} }
 
 func (v *verifier) configure(env pdk.Env, c config, kind string) error {
 	var source keySource
@@ -148,6 +153,7 @@ func (v *verifier) load(x *pdk.Exchange, raw string) (entry idp.Entry[token], er
 	}
 	v.jwtRules.nameConsumer(t, t.claims)
 	t.credential, t.distinction = idp.Caller(raw, server, response, t.claims)
+	t.response = response
 	t.label = idp.Label(raw, response, t.claims)
 
 	bytes := tokencache.SizeOf[token](raw, response, t.claims, t.distinction, t.credential.Authority)

@@ -41,11 +41,12 @@ var Plugin = &pdk.Plugin{
 	Build:    pdk.Build(build),
 	Entities: []*entity.Def{Credentials, Tokens, authorizationCodes},
 	Traits: trait.Plugin{
-		SendsSecrets: trait.Nowhere,
-		SecretAccess: trait.Reads,
-		Credentials:  secretNames,
-		Proof:        "config.provision_key",
-		Anonymous:    "config.anonymous",
+		SendsSecrets:   trait.Nowhere,
+		SecretAccess:   trait.Reads,
+		Credentials:    secretNames,
+		VerifiesTokens: true,
+		Proof:          "config.provision_key",
+		Anonymous:      "config.anonymous",
 	},
 }
 
@@ -233,6 +234,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) (auth.Failure, error) {
 	}
 
 	auth.Succeed(x, consumer, pdk.Credential{ID: client.ID, ConsumerID: consumer.ID, Key: client.ClientID, Secret: text, Entity: client})
+	x.SetClaims(token, "")
 	// The consumer is the application, which acts for many users.
 	x.LabelCaller(token.AuthenticatedUserID)
 	x.DistinguishCaller(headerUserID, token.AuthenticatedUserID)

@@ -15,10 +15,12 @@ logins:
         - {access_token: "{{.User}}-0", expires_in: 0, credential: {id: "{{.ID}}"}}
         - {access_token: "{{.User}}-1", expires_in: 0, credential: {id: "{{.ID}}"}}
     request: {headers: {Authorization: "Bearer {{.User}}-{{.Visit}}"}}
+    claims: {active: "true"}
   - variant: one application
     config: *global
     entities:
       oauth2_credentials: [{id: $CONSUMER, name: app, consumer: {id: $CONSUMER}}]
       oauth2_tokens: [{access_token: "{{.User}}", authenticated_userid: "{{.User}}", expires_in: 0, credential: {id: $CONSUMER}}]
     request: {headers: {Authorization: "Bearer {{.User}}"}}
+    claims: {sub: alice}
     counted: together

@@ -12,10 +12,12 @@ logins:
     peer:
       body: '{"active": true, "sub": "{{.FormValue "token" | printf "%.3s"}}", "jti": "{{.FormValue "token"}}"}'
     request: {headers: {Authorization: "Bearer {{.User}}-{{.N}}"}}
+    claims: {sub: ali}
   - variant: no subject
     config: *peer
     peer: {body: '{"active": true, "client_id": "app"}'}
     request: {headers: {Authorization: "Bearer {{.User}}"}}
+    claims: {client_id: app}
     counted: together
 calls:
   - config: {introspection_url: "http://$PEER", authorization_value: a}

@@ -36,10 +36,11 @@ var Plugin = &pdk.Plugin{
 	Schema:   pluginSchema,
 	Build:    pdk.Build(build),
 	Traits: trait.Plugin{
-		SendsSecrets: trait.Nowhere,
-		SecretAccess: trait.Reads,
-		Credentials:  secretNames,
-		Anonymous:    "config.anonymous",
+		SendsSecrets:   trait.Nowhere,
+		SecretAccess:   trait.Reads,
+		Credentials:    secretNames,
+		VerifiesTokens: true,
+		Anonymous:      "config.anonymous",
 	},
 }
 
@@ -67,7 +68,11 @@ type identity struct {
 	label       string
 	consumer    string
 	headers     []pdk.Field
+	response    string
 }
+
+// Claims implements pdk.ClaimSource.
+func (id *identity) Claims(pdk.View, string) pdk.Claims { return pdk.Claims{id.response} }
 
 func build(env pdk.Env, c config) (pdk.Phases, error) {
 	key, err := pdk.SharedKey(c)
@@ -143,6 +148,7 @@ func (p *plugin) authenticate(x *pdk.Exchange) error {
 		field = "custom_id"
 	}
 	idp.Admit(x, auth.ConsumerBy(x, id.consumer, field), id.credential)
+	x.SetClaims(id, "")
 	x.LabelCaller(id.label)
 	x.DistinguishCaller("claims", id.distinction)
 	for _, f := range id.headers {
@@ -198,7 +204,6 @@ func (p *plugin) introspect(x *pdk.Exchange, token string) (entry idp.Entry[iden
 		until = min(until, x.Start.Unix()+int64(p.TTL))
 	}
 
-	// The identity has substrings of claims, which keep all of it in memory.
 	bytes := tokencache.SizeOf[identity](token, claims, id.distinction, id.credential.Authority) + idp.SizeOfHeaders(id.headers)
 	return idp.Entry[identity]{Value: id, Until: until, Bytes: bytes, Token: id.credential.Token}, nil
 }
@@ -208,6 +213,7 @@ func (p *plugin) newIdentity(token, claims string) (*identity, error) {
 	notBefore, notBeforeErr := idp.TimeClaim(claims, "nbf")
 	id := &identity{validity: idp.Validity{NotBefore: notBefore, Expires: expires}, consumer: gjson.Get(claims, p.ConsumerBy).String()}
 	id.credential, id.distinction = idp.Caller(token, p.URL, claims)
+	id.response = claims
 	id.label = idp.Label(token, claims)
 	for i, name := range p.forwardedClaims {
 		if value := idp.HeaderValue(idp.FindClaim([]string{name}, claims)); value != "" {

@@ -1,8 +1,6 @@
 package openidconnect
 
 import (
-	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -200,17 +198,11 @@ func (r *request) describeGatewayToken(id *identity) error {
 	id.Method = byKongOAuth2
 	id.gatewayToken = t
 	id.Expires = int64(t.ExpiresAt)
-	application := r.findOAuth2Application(t)
-	if application == nil {
+	id.Introspection = t.Claims(r.x.View, id.Access)[0]
+	if id.Introspection == "" {
 		return idp.ErrInactive
 	}
-	claims := map[string]any{"active": true, "client_id": application.ClientID, "scope": t.Scope, "sub": cmp.Or(t.AuthenticatedUserID, application.ClientID)}
-	if t.ExpiresIn > 0 {
-		claims["exp"] = t.CreatedAt + t.ExpiresIn
-	}
-	b, err := json.Marshal(claims)
-	id.Introspection = string(b)
-	return err
+	return nil
 }
 
 func (r *request) findOAuth2Application(t *oauth2.Token) *oauth2.Credential {

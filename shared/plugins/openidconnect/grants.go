@@ -30,7 +30,11 @@ func (r *request) tryGrants() (*identity, error) {
 		return nil, errors.New("credential too long")
 	}
 
-	granted, err := r.cachedIdentity("grant", idp.Digest(refresh, user.name, user.secret, caller.name, caller.secret), func() (*identity, error) {
+	kind := "grant"
+	if r.wantsNamedClaims() { // an earlier grant may lack them
+		kind = "grant with claims"
+	}
+	granted, err := r.cachedIdentity(kind, idp.Digest(refresh, user.name, user.secret, caller.name, caller.secret), func() (*identity, error) {
 		if refresh != "" {
 			return r.refreshGrant(strings.Clone(refresh), false)
 		}
@@ -69,7 +73,8 @@ func (r *request) tryGrants() (*identity, error) {
 
 	// Cache the identity separately from the tokens, because introspection and userinfo have their own
 	// cache settings.
-	return r.cachedIdentity("granted", r.x.Text.Concat(granted.Access, " ", granted.IDToken, " ", granted.Refresh), func() (*identity, error) {
+	tokens := r.x.Text.Concat(granted.Access, " ", granted.IDToken, " ", granted.Refresh)
+	return r.cachedIdentity(r.x.Text.Concat("identity of ", kind), tokens, func() (*identity, error) {
 		id, err := r.identityFromTokens(granted.tokenSet, !r.IgnoreSignature.has(granted.Method))
 		if err == nil {
 			id.freshUntil = min(id.freshUntil, granted.freshUntil)
@@ -149,7 +154,8 @@ func (r *request) requestTokens(m authMethod, c *idp.Call, hasLogin bool) (*iden
 	}
 
 	fromOtherClient := id.Caller != "" && len(r.ClientID) > 0 && !slices.Contains(r.ClientID, id.Caller)
-	if id.accessClaims == "" && (fromOtherClient || r.readsClaims()) {
+	id.Asked = id.accessClaims == "" && r.wantsNamedClaims()
+	if id.accessClaims == "" && (fromOtherClient || id.Asked || r.readsClaims()) {
 		// The claims of an opaque token are available only through introspection, if the provider
 		// supports it.
 		call := r.introspectionCall(id.Access)

@@ -33,6 +33,8 @@ type tokenSet struct {
 	Introspection string `json:"n,omitempty"`
 	// Unverified is set if the access token is a JWT whose signature could not be verified. It then counts as opaque.
 	Unverified bool `json:"v,omitempty"`
+	// Asked is set if the access token is opaque, and the provider was asked for the claims that other plugins name.
+	Asked bool `json:"q,omitempty"`
 	// Excerpt is nil unless a session has dropped some of the above.
 	Excerpt *excerpt `json:"x,omitempty"`
 }

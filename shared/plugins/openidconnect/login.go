@@ -42,6 +42,7 @@ func (r *request) newLogin() pendingLogin {
 		Path:        r.path(),
 		Query:       r.x.Request.RawQuery,
 		Needs:       r.needsDigest,
+		Claims:      r.keptClaimsDigest(),
 	}
 	if login.RedirectURI != "" { // otherwise the path is also the callback's
 		login.Path, login.Query = r.page()

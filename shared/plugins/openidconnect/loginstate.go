@@ -59,6 +59,8 @@ type pendingLogin struct {
 	Restarted bool `json:"a,omitempty"`
 	// Needs is the needsDigest of the config that began the login. It is "" for a data plane of 0.12.0.
 	Needs string `json:"k,omitempty"`
+	// Claims is the keptClaimsDigest of the request that began the login.
+	Claims string `json:"m,omitempty"`
 }
 
 func (l *pendingLogin) callbackURL() string {

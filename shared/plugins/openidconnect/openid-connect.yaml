@@ -14,6 +14,7 @@ logins:
         {"issuer": "http://{{.Host}}", "introspection_endpoint": "http://{{.Host}}/introspect",
          "active": true, "client_id": "a", "sub": "{{.FormValue "token" | printf "%.3s"}}", "jti": "{{.FormValue "token"}}"}
     request: {headers: {Authorization: "Bearer {{.User}}-{{.N}}"}}
+    claims: {sub: ali}
   - variant: one subject
     config: *introspection
     peer:
@@ -21,6 +22,7 @@ logins:
         {"issuer": "http://{{.Host}}", "introspection_endpoint": "http://{{.Host}}/introspect",
          "active": true, "client_id": "a", "sub": "same", "org": "{{.FormValue "token"}}"}
     request: {headers: {Authorization: "Bearer {{.User}}"}}
+    claims: {org: alice}
     counted: together
 calls:
   - config: {issuer: "http://$PEER", client_id: [a], client_secret: [b], auth_methods: [introspection]}

@@ -42,13 +42,14 @@ var Plugin = &pdk.Plugin{
 	Entities: []*entity.Def{recordsKind},
 	Partial:  entity.PartialSlot{Type: entity.PartialRedisEE, Path: "config.redis"},
 	Traits: trait.Plugin{
-		SendsSecrets: trait.Nowhere,
-		SecretAccess: trait.Reads,
-		Credentials:  secretNames,
-		Anonymous:    "config.anonymous",
-		NamesGroups:  trait.ConfigSets("authenticated_groups_claim"),
-		AlwaysDumped: []string{"config." + saltField},
-		Denials:      denial.Declare(denial.List{Field: "config.claims_forbidden"}),
+		SendsSecrets:   trait.Nowhere,
+		SecretAccess:   trait.Reads,
+		Credentials:    secretNames,
+		VerifiesTokens: true,
+		Anonymous:      "config.anonymous",
+		NamesGroups:    trait.ConfigSets("authenticated_groups_claim"),
+		AlwaysDumped:   []string{"config." + saltField},
+		Denials:        denial.Declare(denial.List{Field: "config.claims_forbidden"}),
 	},
 }
 
@@ -290,6 +291,7 @@ func (r *request) admitIdentity(id *identity, consumer *entity.Consumer, groups 
 		r.hideCredential()
 	}
 	idp.Admit(r.x, consumer, id.credential)
+	r.publishClaims(id)
 	if id.Unverified && id.Access != "" { // it is a secret, although the credential lacks it
 		r.x.Secrets.Add(id.Access)
 		r.x.MarkVerified(id.Access)

@@ -220,7 +220,7 @@ func (r *request) basicName() string {
 
 func (r *request) sessionIdentity() (*identity, error) {
 	s := &r.session
-	return r.cachedIdentity(s.ID, s.tokens, func() (*identity, error) {
+	id, err := r.cachedIdentity(s.ID, s.tokens, func() (*identity, error) {
 		t, err := r.decryptTokens(s)
 		if err != nil {
 			return nil, err
@@ -238,6 +238,13 @@ func (r *request) sessionIdentity() (*identity, error) {
 		}
 		return id, err
 	})
+	if err == nil {
+		err = r.checkNamedClaims(id)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return id, nil
 }
 
 // needsReverify reports whether the signatures of a session's tokens must be verified again.

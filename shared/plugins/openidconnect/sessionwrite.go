@@ -97,12 +97,14 @@ func (r *request) reductions(id *identity) []needs {
 	// A login that began at an unknown config keeps everything, or that config might start one login after another.
 	// It is on a data plane of 0.12.0, or has not reached this node.
 	fromUnknownConfig := r.login != nil && !r.groups[r.client].has(r.login.Needs)
-	if id.Method != byCode || fromUnknownConfig {
+	namesOtherClaims := r.login != nil && r.login.Claims != "" && r.login.Claims != r.keptClaimsDigest()
+	if id.Method != byCode || fromUnknownConfig || namesOtherClaims {
 		return nil
 	}
 
 	used := *r.sharedNeeds()
 	used.add(&r.needs) // in case this config was removed during the request
+	used.add(needsOfClaims(r.keptClaims()))
 	if !used.logoutHint {
 		return []needs{used}
 	}

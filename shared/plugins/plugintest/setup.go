@@ -51,6 +51,8 @@ type Login struct {
 	Cached string
 	// Counted is "apart" (the default), or "together" if the users share a consumer or have no name.
 	Counted string
+	// Claims has some of access_token.claims for alice. Without it, the login must give her none.
+	Claims map[string]string
 }
 
 // PerCaller is the setup of a cache or limiter.

@@ -104,9 +104,10 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 
+	p.removeForgeries()
 	p.masks = newBodyMasks(&p.body)
 	p.document, err = newDocumentRules(&c, &p.body)
-	return pdk.Phases{Access: p.access}, err
+	return pdk.Phases{Access: p.access, Vouches: p.vouchedHeaders(), Claims: p.claims()}, err
 }
 
 func (p *plugin) access(x *pdk.Exchange) error {
@@ -132,7 +133,9 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 
 	if !p.headers.isEmpty() {
-		p.editHeaders(s)
+		if err := p.editHeaders(s); err != nil || x.Exited() {
+			return err
+		}
 	}
 	if !p.query.isEmpty() {
 		p.editQuery(s)
@@ -178,7 +181,7 @@ func formToQuery(x *pdk.Exchange) error {
 	return nil
 }
 
-func (p *plugin) editHeaders(s *template.Scope) {
+func (p *plugin) editHeaders(s *template.Scope) error {
 	x := s.Exchange
 	h := &s.Exchange.Request.Header
 	for _, name := range p.headers.remove {
@@ -204,11 +207,14 @@ func (p *plugin) editHeaders(s *template.Scope) {
 	for _, r := range p.headers.replace {
 		switch {
 		case pdk.EqualFold(r.name, "host"):
+			if r.value.LacksClaim(s) {
+				return template.RefuseWithoutClaim(x)
+			}
 			x.Upstream.HostHeader = r.value.Value(s)
 			if !r.value.FixesDomain() {
 				x.Upstream.OpenHost = x.Upstream.HostHeader
 			}
-		case h.Has(r.name):
+		case h.Has(r.name) && !r.value.LacksClaim(s):
 			value := r.value.Value(s)
 			h.Set(r.name, value)
 			x.ConfiguredHeader().Set(r.name, value)
@@ -218,15 +224,16 @@ func (p *plugin) editHeaders(s *template.Scope) {
 	}
 
 	for _, a := range p.headers.add {
-		if !h.Has(a.name) && !pdk.EqualFold(a.name, "host") {
+		if !h.Has(a.name) && !pdk.EqualFold(a.name, "host") && !a.value.LacksClaim(s) {
 			addHeader(x, a.name, a.value.Value(s))
 		}
 	}
 	for _, a := range p.headers.append {
-		if !pdk.EqualFold(a.name, "host") {
+		if !pdk.EqualFold(a.name, "host") && !a.value.LacksClaim(s) {
 			addHeader(x, a.name, a.value.Value(s))
 		}
 	}
+	return nil
 }
 
 func addHeader(x *pdk.Exchange, name, value string) {

@@ -57,7 +57,7 @@ var pluginSchema = schema.Describe(requestTransformerDescriptions, &schema.Schem
 	Normalize: template.CheckSize,
 	Fields: []schema.Field{
 		schema.Protocols(schema.AllProtocols, schema.HTTPProtocols...),
-		schema.PluginConfig(
+		template.WithClaims(schema.PluginConfig(
 			schema.HTTPMethod().Named("http_method").Described("Method of the upstream request. Unset keeps the client's."),
 			schema.RecordOf(entriesField("body", "", nil), entriesField("headers", "", schema.HeaderEntry(false)), entriesField("querystring", "", nil)).
 				Named("remove").AsRequired().Described("Names to remove."),
@@ -69,7 +69,7 @@ var pluginSchema = schema.Describe(requestTransformerDescriptions, &schema.Schem
 					)),
 			operationField("add", "Values to set only if absent, as name:value.", checkHeader),
 			operationField("append", "Values to add alongside existing ones, as name:value.", checkHeader),
-		).With(schema.Public, "remove rename").With(schema.PublicName, "replace add append").With(schema.PublicURL, "replace.uri"),
+		)).With(schema.Public, "remove rename").With(schema.PublicName, "replace add append").With(schema.PublicURL, "replace.uri"),
 	},
 })
 

@@ -78,6 +78,7 @@ func secretNames(config json.RawMessage) trait.Credentials {
 }
 
 func setsCredential(name, value string) bool {
+	value = strings.ReplaceAll(value, "access_token.claims", "") // a claim is not the token
 	copiesOne := strings.Contains(value, "$(") && slices.ContainsFunc(templateNames.FindAllString(value, -1), trait.SuggestsCredential)
 	return copiesOne || trait.SuggestsCredential(name)
 }

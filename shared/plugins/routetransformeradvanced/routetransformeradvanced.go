@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/sluice-gateway/sluice/shared/internal/trait"
@@ -37,11 +38,11 @@ var pluginSchema = &schema.Schema{
 	Normalize: template.CheckSize,
 	Fields: []schema.Field{
 		schema.ProtocolsHTTP(),
-		schema.PluginConfig(
+		template.WithClaims(schema.PluginConfig(
 			routeField("path"), routeField("host"), routeField("port"),
 			schema.Field{Name: "escape_path", Type: schema.Boolean, Default: false}.
 				Described("Also escapes percent signs. Characters that a URL cannot hold are always escaped."),
-		).With(schema.Public, "host port").With(schema.PublicURL, "path"),
+		)).With(schema.Public, "host port").With(schema.PublicURL, "path"),
 	},
 }
 
@@ -62,6 +63,7 @@ type router struct {
 	path       template.Path
 	host, port *template.Template
 	script     *kit.Function
+	claims     []string
 }
 
 var hostPattern = regexp.MustCompile(`^([\w.-]*|\[[[:xdigit:]:.]+\])$`)
@@ -88,7 +90,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 	if err != nil {
 		return pdk.Phases{}, fmt.Errorf("compile templates: %w", err)
 	}
-	return pdk.Phases{Access: r.access, Predict: r.predict}, nil
+
+	r.claims = slices.Concat(path.Claims(), host.Claims(), port.Claims())
+	return pdk.Phases{Access: r.access, Predict: r.predict, Claims: r.claims}, nil
 }
 
 // parsePort accepts the empty text, for which it returns 0.
@@ -106,6 +110,10 @@ func (r *router) access(x *pdk.Exchange) error {
 	if err := s.Load(x, true, r.script); err != nil {
 		return err
 	}
+	if r.host.LacksClaim(s) || r.port.LacksClaim(s) {
+		return template.RefuseWithoutClaim(x)
+	}
+
 	host := r.host.Value(s)
 	port, ok := parsePort(r.port.Value(s))
 	if !ok || !hostPattern.MatchString(host) {
@@ -119,6 +127,9 @@ func (r *router) access(x *pdk.Exchange) error {
 func (r *router) predict(x *pdk.Exchange) (caveat string) {
 	if r.script != nil {
 		return "its Lua templates can choose another backend"
+	}
+	if len(r.claims) > 0 {
+		return "its templates choose the backend by the claims of a token"
 	}
 	if err := r.access(x); err != nil {
 		return "its templates fail for this request"

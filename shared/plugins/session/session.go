@@ -13,6 +13,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -164,6 +165,11 @@ func (p *plugin) access(x *pdk.Exchange) error {
 		return p.logout(x)
 	}
 
+	if !cmp.Or(s, persistent).Kept.suffice(x) {
+		x.Host().RecordAuthFailure("the session began before a condition or template named a claim", "")
+		return nil
+	}
+
 	v := &requestState{state: s}
 	*x.Slot(p.slot) = v
 	if s == nil { // restore the session from the remember cookie
@@ -189,6 +195,7 @@ func (p *plugin) access(x *pdk.Exchange) error {
 	}
 	v.state.SetHeaders(x, &x.Request.Header, p.RequestHeaders, p.session.timeouts, now)
 	auth.Succeed(x, consumer, pdk.Credential{ID: v.state.Credential, Authority: v.state.Authority, ConsumerID: consumer.ID, Key: v.state.Credential})
+	v.state.Kept.publish(x)
 	x.LabelCaller(v.state.Label)
 	x.DistinguishCaller("session", v.state.ID) // many users may have logged in with that credential
 	if s != nil {
@@ -232,7 +239,7 @@ func (p *plugin) saveSession(x *pdk.Exchange, s *sessionData, old string, now in
 
 	previous, _ := p.remember.load(x, p.Audience, now)
 	if previous != nil && previous.Consumer == s.Consumer && previous.Credential == s.Credential && previous.Fingerprint == s.Fingerprint &&
-		!previous.NeedsRenewal(p.remember.timeouts, now) {
+		previous.Kept.equal(s.Kept) && !previous.NeedsRenewal(p.remember.timeouts, now) {
 		return lines
 	}
 
@@ -366,6 +373,7 @@ func (p *plugin) headerFilter(x *pdk.Exchange) error {
 				Groups:      cloneStrings(x.Groups),
 				Fingerprint: fingerprint.Find(x.View, id),
 				Authority:   strings.Clone(x.Credential.Authority),
+				Kept:        keepClaims(x),
 			}, now)
 			if label := x.CallerLabel(); label != x.Consumer.Username && len(label) <= maxLabel {
 				s.Label = strings.Clone(label)

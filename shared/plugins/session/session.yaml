@@ -14,5 +14,6 @@ logins:
     entities: {jwt_secrets: [{key: idp, secret: secret, consumer: {id: $CONSUMER}}]}
     # Beside a session, jwt does not verify the token, so a renewed one would be a cache miss.
     request: {headers: {Authorization: 'Bearer {{printf `{"iss":"idp","uid":%q}` .User | jwt "secret"}}'}}
+    claims: {uid: alice}
     counted: together
 no_denials: It leaves a request without a session to the next plugin.

@@ -39,6 +39,8 @@ type sessionData struct {
 	Label string `json:"l,omitempty"`
 	// Fingerprint is the credential's fingerprint at login.
 	Fingerprint string `json:"f,omitempty"`
+	// Kept is nil if no claims were named at login.
+	Kept *keptClaims `json:"k,omitempty"`
 }
 
 // maxLabel is the length in bytes of the longest Label. With a longer one, logs name the consumer, and the cookie stays small.

@@ -111,6 +111,8 @@ type Field struct {
 	// QuoteSecret escapes a value from a vault so that it stands for itself. A referenceable field needs it
 	// if its values are templates.
 	QuoteSecret func(secret string) string
+	// ReadsClaims, if not nil, reports whether a value has a template that reads access_token.claims.
+	ReadsClaims func(v any) bool
 	// Visibility declares a string public, wholly or in part. /schemas does not show it.
 	Visibility Visibility
 

@@ -33,11 +33,11 @@ func (v *Vouched) Inherit(h, parent *pdk.Header, configured []string) {
 	}
 }
 
-// Find looks for them in a request whose route has a service.
+// Find looks for them in a request.
 //
 //go:noinline
 func (v *Vouched) Find(h *pdk.Header, current *plan.Plan, route *plan.Route) {
-	for _, vouched := range current.VouchedHeaders(route.Service) {
+	for _, vouched := range current.VouchedHeaders(route) {
 		name := vouched.Name
 		isSent := slices.ContainsFunc(h.Fields(), func(f pdk.Field) bool { return pdk.SameHeaderName(f.Name, name) })
 		if !isSent || vouched.Workspace != route.Workspace {

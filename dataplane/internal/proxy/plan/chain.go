@@ -105,6 +105,8 @@ func (i *Instance) IsLimiter() bool { return i.env != nil && i.env.Limiter() != 
 type Step struct {
 	chain.Position
 
+	// PrecedesClaims is set if it is too early to say that a request has no verified token.
+	PrecedesClaims bool
 	// Base runs if no consumer or group config applies. If it is nil, nothing runs.
 	Base *Instance
 	// overrides lists where consumers or groups have configs that take precedence over Base, the highest first. The
@@ -181,10 +183,15 @@ type Chain struct {
 	Ordered bool
 	// Cached is set if a step is a cache or may call a route that has one, for any consumer.
 	Cached bool
+	// CallsRoutes is set if a step may send the request on to another route.
+	CallsRoutes bool
 	// ExportsSpans is set if a step may export the request's spans, for any consumer.
 	ExportsSpans bool
 	// Rules is nil unless the route has backends, mirrors, filters or timeouts.
 	Rules *Rules
+	// Claims and vouches are the sorted names of the claims that the route's configs read, and of the headers that they
+	// vouch for. They include those of consumers' configs, and of configs that others replace.
+	Claims, vouches []string
 	// cycle describes the circular ordering that left the steps in priority order, or is "".
 	cycle  string
 	guards guardSummary

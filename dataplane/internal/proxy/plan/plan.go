@@ -79,8 +79,10 @@ type Plan struct {
 	countryUsers cow.Map[*Instance]
 	// globalConfigs holds the global plugin configs of all workspaces by id, including those that do not run.
 	globalConfigs cow.Map[*entity.Plugin]
-	// vouched holds the headers that plugins vouch for, by the address of their backend.
+	// vouched holds the headers that plugins vouch for, by Route.backendKey.
 	vouched cow.Map[[]VouchedHeader]
+	// claims holds the claims that configs name, by workspace.
+	claims cow.Map[claimIndex]
 	// groups holds each consumer's groups, by consumer id.
 	groups cow.Map[[]*entity.ConsumerGroup]
 	// spaces holds the workspaces other than the default one.

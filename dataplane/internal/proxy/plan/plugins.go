@@ -39,6 +39,7 @@ func (n *buildState) buildPlugins(p *Plan) {
 
 	n.reindexPlugins(p)
 	n.reindexCredentials(p)
+	n.reindexClaims(p)
 	p.countryUsers, _ = n.updatedSubset(p, p.countryUsers, (*Instance).needsCountries)
 	p.chains = nil
 

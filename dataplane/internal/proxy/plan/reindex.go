@@ -123,6 +123,9 @@ func (n *buildState) keepsChains(p, version *Plan, e *entity.Plugin) bool {
 	if !runs {
 		return true // it is disabled, or holds.missingChanged has it
 	}
+	if n.changesNamesAt(p, i) {
+		return false
+	}
 	if i.IsLogOnly() {
 		before, _ := n.from.instances.Get(e.ID)
 		after, _ := p.instances.Get(e.ID)
@@ -138,4 +141,18 @@ func (n *buildState) keepsChains(p, version *Plan, e *entity.Plugin) bool {
 		}
 	}
 	return true
+}
+
+// changesNamesAt reports whether the update changes the configNames at the place of a config.
+func (n *buildState) changesNamesAt(p *Plan, i *Instance) bool {
+	if len(i.claims())+len(i.Phases.Vouches) == 0 {
+		return false
+	}
+
+	key := pluginIn{requests, i.Workspace, i.Plugin.Name}.key(i.IsLogOnly())
+	oldIndex, _ := n.from.indexes.Get(key)
+	newIndex, _ := p.indexes.Get(key)
+	where := placeOfScope(i.Entity.Scope())
+	before, after := oldIndex.at(where), newIndex.at(where)
+	return !before.claims.hasSameNames(after.claims) || !before.vouches.hasSameNames(after.vouches)
 }

@@ -61,8 +61,17 @@ func resolveChain(list []*scopeIndex, at chain.Place) *Chain {
 		index := list[slices.IndexFunc(list, func(s *scopeIndex) bool { return s.plugin.Name == from.Plugin.Name && s.logOnly == from.LogOnly })]
 		c.Steps[i] = index.compile(&from)
 		c.Cached = c.Cached || from.Plugin.Caches || from.Plugin.CallsRoutes
+		c.CallsRoutes = c.CallsRoutes || from.Plugin.CallsRoutes
 		c.ExportsSpans = c.ExportsSpans || (from.Plugin.Traits.ExportsSpans && c.Steps[i].mayLog())
 	}
+	for _, s := range list {
+		for _, where := range at.Scopes() {
+			configs := s.atScope(where)
+			c.Claims = configs.claims.addTo(c.Claims)
+			c.vouches = configs.vouches.addTo(c.vouches)
+		}
+	}
+	c.markStepsBeforeClaims()
 	c.summarize()
 	return c
 }

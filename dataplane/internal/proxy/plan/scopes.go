@@ -44,6 +44,16 @@ type placedConfigs struct {
 	// base has no consumer or group. consumers and groups hold the other configs by consumer id and group id.
 	base              *Instance
 	consumers, groups cow.Map[*Instance]
+	configNames
+}
+
+// configNames counts the claims that some configs read, and the headers that they vouch for.
+type configNames struct{ claims, vouches tally }
+
+// count adds the names of a config, or with the change -1 removes them.
+func (c *configNames) count(i *Instance, change int) {
+	c.claims = c.claims.with(i.claims(), change)
+	c.vouches = c.vouches.with(i.Phases.Vouches, change)
 }
 
 var noConfigs = &placedConfigs{}
@@ -135,6 +145,7 @@ func (s *scopeIndex) list() []*Instance {
 type placeEdit struct {
 	base              *Instance
 	consumers, groups *cow.Edit[*Instance]
+	configNames
 }
 
 // set stores a config, or with nil removes it. It reports whether the scope had one.
@@ -165,20 +176,24 @@ func (e *placeEdit) set(at entity.PluginScope, i *Instance) (had bool) {
 // updatePlaces changes an index that is not shared yet.
 func (s *scopeIndex) updatePlaces(removed, added []*Instance) {
 	edits := map[place]*placeEdit{}
-	set := func(at entity.PluginScope, i *Instance) bool {
-		where := placeOfScope(at)
+	editOf := func(i *Instance) *placeEdit {
+		where := placeOfScope(i.Entity.Scope())
 		if edits[where] == nil {
 			old := s.at(where)
-			edits[where] = &placeEdit{old.base, old.consumers.Edit(), old.groups.Edit()}
+			edits[where] = &placeEdit{old.base, old.consumers.Edit(), old.groups.Edit(), old.configNames}
 		}
-		return edits[where].set(at, i)
+		return edits[where]
 	}
 
 	for _, i := range removed {
-		set(i.Entity.Scope(), nil)
+		e := editOf(i)
+		e.count(i, -1)
+		e.set(i.Entity.Scope(), nil)
 	}
 	for _, i := range added {
-		if set(i.Entity.Scope(), i) {
+		e := editOf(i)
+		e.count(i, 1)
+		if e.set(i.Entity.Scope(), i) {
 			s.hasShadowed = true
 		}
 	}
@@ -192,7 +207,7 @@ func (s *scopeIndex) updatePlaces(removed, added []*Instance) {
 			levels[where.level].Delete(where.key)
 			continue
 		}
-		levels[where.level].Set(where.key, &placedConfigs{e.base, e.consumers.Done(), e.groups.Done()})
+		levels[where.level].Set(where.key, &placedConfigs{e.base, e.consumers.Done(), e.groups.Done(), e.configNames})
 	}
 	for level, edit := range levels {
 		s.places[level] = edit.Done()

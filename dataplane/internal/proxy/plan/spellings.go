@@ -28,7 +28,7 @@ var (
 	// token matches a string in either language of conditions, with its quotes, or an operator that ends a comparison.
 	token = regexp.MustCompile(`(?s)r#".*?"#|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|&&|\|\||\?`)
 	// field matches the start of a field's name. Its group is set for those of the path.
-	field = regexp.MustCompile(`\b(?:(http\.path)|(?:http|net|tls|kong|consumer\w*|route|service|principal)\.)`)
+	field = regexp.MustCompile(`\b(?:(http\.path)|(?:http|net|tls|kong|consumer\w*|route|service|principal|access_token)\.)`)
 	// suffixTest matches the end of the text before a suffix.
 	suffixTest = regexp.MustCompile(`(?:endsWith\(|=\^)\s*$`)
 )

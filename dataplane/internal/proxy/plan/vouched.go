@@ -20,9 +20,9 @@ type VouchedHeader struct {
 // HasVouchedHeaders reports whether VouchedHeaders can return any.
 func (p *Plan) HasVouchedHeaders() bool { return p.vouched.Len() > 0 }
 
-// VouchedHeaders returns the headers that are vouched for on the routes to a service's backend, in all workspaces.
-func (p *Plan) VouchedHeaders(s *Service) []VouchedHeader {
-	list, _ := p.vouched.Get(s.Backend.Address)
+// VouchedHeaders returns the headers that are vouched for on the routes to a route's backend, in all workspaces.
+func (p *Plan) VouchedHeaders(r *Route) []VouchedHeader {
+	list, _ := p.vouched.Get(r.backendKey())
 	return list
 }
 
@@ -57,21 +57,27 @@ func (n *buildState) indexVouchedHeaders(p *Plan, affected []change) {
 // countVouched adds the headers of a route, or with the change -1 removes them.
 func countVouched(index *cow.Edit[[]VouchedHeader], r *Route, change int) {
 	for share := range r.Shares {
-		for _, s := range share.Chain.Steps {
-			if s.Base == nil || share.Service == nil || len(s.Base.Phases.Vouches) == 0 {
-				continue
-			}
+		if len(share.Chain.vouches) == 0 {
+			continue
+		}
 
-			address := share.Service.Backend.Address
-			list, _ := index.Get(address)
-			list = withUses(list, r.Workspace, s.Base.Phases.Vouches, change)
-			if len(list) == 0 {
-				index.Delete(address)
-			} else {
-				index.Set(address, list)
-			}
+		key := share.backendKey()
+		list, _ := index.Get(key)
+		list = withUses(list, r.Workspace, share.Chain.vouches, change)
+		if len(list) == 0 {
+			index.Delete(key)
+		} else {
+			index.Set(key, list)
 		}
 	}
+}
+
+// backendKey identifies the backend of a route. One without a service, such as that of a function, has its own.
+func (r *Route) backendKey() string {
+	if r.Service == nil {
+		return r.Entity.ID
+	}
+	return r.Service.Backend.Address
 }
 
 // withUses returns a copy of list in which the uses of some names have changed.

@@ -1,6 +1,7 @@
 package template
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,7 +14,12 @@ import (
 // Check rejects templates that do not parse.
 func Check(v any) error {
 	text, _ := v.(string)
-	if _, err := Parse(text, new([]string)); err != nil {
+	var scripts []string
+	_, err := Parse(text, &scripts)
+	for _, script := range scripts {
+		err = cmp.Or(err, checkLua(script))
+	}
+	if err != nil {
 		return fmt.Errorf("value '%s' is not in supported format, error:%w", text, err)
 	}
 	return nil

@@ -43,9 +43,13 @@ func withoutQuery(target string) string {
 	return path
 }
 
-// Apply sets the upstream path, unless the result is empty. It refuses a request that adds a ".." segment.
+// Apply sets the upstream path, unless the result is empty. It refuses a request that adds a ".." segment, or lacks a claim.
 func (t *Path) Apply(s *Scope) error {
 	x := s.Exchange
+	if t.template.LacksClaim(s) {
+		return RefuseWithoutClaim(x)
+	}
+
 	path, query := t.expand(s)
 	if urlpath.Climbs(t.outline, path) {
 		return x.WithReason("the rewritten path has a dot segment").Exit(http.StatusBadRequest, "Invalid path")
@@ -65,10 +69,11 @@ func (t *Path) Apply(s *Scope) error {
 	return nil
 }
 
-// The characters that an inserted value must not add to a path or to a query.
+// The characters that an inserted value must not add to a path, to one of its segments or to a query.
 const (
-	pathSyntax  = "?#"
-	querySyntax = "&=+;#"
+	pathSyntax    = "?#"
+	segmentSyntax = `?#/\;`
+	querySyntax   = "&=+;#"
 )
 
 // expand returns the escaped path and query. Only a "?" in the operator's text starts the query.
@@ -76,19 +81,24 @@ func (t *Path) expand(s *Scope) (string, string) {
 	var path, query strings.Builder
 	inQuery := false
 	t.template.eachPiece(s, func(text string, from origin) {
+		keepsEscapes := from != decoded && from != claimed
 		if !inQuery {
+			syntax := pathSyntax
+			if from == claimed {
+				syntax = segmentSyntax
+			}
 			inPath := text
 			if from == written {
 				inPath, text, inQuery = strings.Cut(text, "?")
 			}
-			path.WriteString(escape(inPath, pathSyntax, from != decoded && !t.EscapePercent))
+			path.WriteString(escape(inPath, syntax, keepsEscapes && !t.EscapePercent))
 		}
 
 		switch {
 		case inQuery && from == written:
 			query.WriteString(escape(text, "#", true))
 		case inQuery:
-			query.WriteString(escape(text, querySyntax, from != decoded))
+			query.WriteString(escape(text, querySyntax, keepsEscapes))
 		}
 	})
 	return urlpath.Escape(path.String()), urlpath.Escape(query.String())

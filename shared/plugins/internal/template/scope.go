@@ -18,6 +18,9 @@ type Scope struct {
 	Query string
 	// computed holds the results of the Lua expressions.
 	computed []any
+	// claims is valid if hasClaims is set.
+	claims    pdk.Claims
+	hasClaims bool
 }
 
 var scopePool = sync.Pool{New: func() any { return new(Scope) }}
@@ -31,6 +34,8 @@ func (s *Scope) Release() {
 	s.Query = ""
 	s.Exchange = nil
 	s.computed = nil
+	s.claims = pdk.Claims{}
+	s.hasClaims = false
 	scopePool.Put(s)
 }
 

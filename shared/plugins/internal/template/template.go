@@ -17,9 +17,12 @@ import (
 //
 // A simple expression consists of operands joined by "or" (the first operand that has a value) and ".."
 // (concatenation). An operand is a quoted string, a number or a table lookup. The tables are headers,
-// query_params, uri_captures and consumer, and they are indexed by .name, ['name'] or [1].
+// query_params, uri_captures and consumer, and they are indexed by .name, ['name'] or [1]. The table
+// access_token.claims exists only here, and may be indexed by several names.
 type Template struct {
 	parts []templatePart
+	// claims are the top-level claims that the parts read.
+	claims []string
 }
 
 // templatePart is one piece of a template. Only one of its fields is set.
@@ -30,13 +33,16 @@ type templatePart struct {
 	text         string
 	alternatives [][]operand
 	script       int
+	// readsClaim is set if one of the alternatives does.
+	readsClaim bool
 }
 
 type operand struct {
 	literal *string
 	table   string
 	key     string
-	index   int // index into uri_captures, or 0 for none
+	index   int      // index into uri_captures, or 0 for none
+	claim   []string // path in access_token.claims, or nil
 }
 
 var templateTableNames = map[string]bool{"headers": true, "query_params": true, "uri_captures": true, "consumer": true}
@@ -63,6 +69,9 @@ func Parse(text string, scripts *[]string) (*Template, error) {
 			return nil, fmt.Errorf("template %q: %w", text, err)
 		}
 
+		claims := part.claims()
+		part.readsClaim = len(claims) > 0
+		t.claims = append(t.claims, claims...)
 		t.parts = append(t.parts, part)
 		text = rest
 	}
@@ -207,11 +216,18 @@ func (s *scanner) parseOperand() (operand, error) {
 	}
 
 	o := operand{table: s.scanWord()}
-	if !templateTableNames[o.table] {
-		return o, fmt.Errorf("%q is not one of headers, query_params, uri_captures or consumer", o.table)
+	if o.table == tokenTable {
+		return s.parseClaim()
 	}
+	if !templateTableNames[o.table] {
+		return o, fmt.Errorf("%q is not one of headers, query_params, uri_captures, consumer or access_token", o.table)
+	}
+	err := s.parseKey(&o)
+	return o, err
+}
 
-	var err error
+// parseKey reads the .name, ['name'] or [1] that follows a table.
+func (s *scanner) parseKey(o *operand) (err error) {
 	switch {
 	case strings.HasPrefix(s.text, "."):
 		s.text = s.text[1:]
@@ -233,7 +249,7 @@ func (s *scanner) parseOperand() (operand, error) {
 	if err == nil && o.key == "" && o.index == 0 {
 		err = fmt.Errorf("expected a name after %s", o.table)
 	}
-	return o, err
+	return err
 }
 
 func (s *scanner) takeWhile(is func(c byte) bool) string {
@@ -280,6 +296,8 @@ const (
 	captured
 	// received is a header or the result of Lua. It may hold a URL with escapes.
 	received
+	// claimed is like decoded, and its slashes also stand for themselves.
+	claimed
 )
 
 // Value evaluates the template. An expression without a value yields the empty string.
@@ -352,6 +370,8 @@ func (o *operand) origin() origin {
 		return captured
 	case o.table == "headers":
 		return received
+	case o.claim != nil:
+		return claimed
 	}
 	return decoded
 }
@@ -386,6 +406,9 @@ func (o *operand) value(s *Scope) (string, bool) {
 		if i >= 0 && x.Captures.Has(i) {
 			return x.Captures.Values[i], true
 		}
+	case tokenTable:
+		v := s.claim(o.claim)
+		return v, v != ""
 	case "consumer":
 		if c := x.Consumer; c != nil {
 			v := map[string]string{"id": c.ID, "username": c.Username, "custom_id": c.CustomID}[o.key]

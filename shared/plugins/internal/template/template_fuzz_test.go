@@ -28,7 +28,7 @@ func FuzzTemplate(f *testing.F) {
 	f.Fuzz(func(t *testing.T, expression string) {
 		var scripts []string
 		parsed, err := Parse("$("+expression+")", &scripts)
-		if err != nil || len(scripts) > 0 || len(parsed.parts) != 1 || len(expression) > 256 {
+		if err != nil || len(scripts) > 0 || len(parsed.parts) != 1 || len(expression) > 256 || len(parsed.claims) > 0 {
 			return
 		}
 		if slices.ContainsFunc(slices.Concat(parsed.parts[0].alternatives...), func(o operand) bool {
