@@ -68,7 +68,8 @@ func (x *index) add(s *summary) {
 	}
 	mayBeFaulty := len(s.findings) > 0 || len(s.references) > 0 || s.mayBeReserved ||
 		s.validity != nil || s.needsConsumer || s.lacksOptions
-	dependsOnOthers := s.readsConsumer || s.namesRouteAndService() || len(s.requestLiterals) > 0 || len(s.selections) > 0 || s.countsFailedLogins
+	readsCaller := s.readsConsumer || s.readsClaims
+	dependsOnOthers := readsCaller || s.namesRouteAndService() || len(s.requestLiterals) > 0 || len(s.selections) > 0 || s.countsFailedLogins
 	affectsOthers := len(s.groups) > 0 || s.disabled
 	if !mayBeFaulty && !dependsOnOthers && !affectsOthers {
 		return

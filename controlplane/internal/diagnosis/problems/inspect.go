@@ -64,6 +64,8 @@ type summary struct {
 	disabled                   bool
 	// readsConsumer is set for a plugin whose condition does so.
 	readsConsumer bool
+	// readsClaims is set for a plugin whose condition or templates do so.
+	readsClaims bool
 	// requestLiterals are the paths, hosts and methods in a plugin's condition.
 	requestLiterals []condition.Literal
 	// countsFailedLogins is set for a limiter that is meant to.
@@ -188,6 +190,7 @@ func (c *Checker) inspect(r ref, body []byte) (*summary, schema.Object) {
 		s.inspectTenancy(flow.Rules{Plugins: c.o.Plugins, Schema: def.Schema}, o, c.o.EnforceRBAC)
 		c.inspectLua(s, o)
 		s.inspectCondition(o)
+		s.inspectClaims(o)
 		s.inspectLoginLimit(o, c.o.Plugins.Declared(s.name))
 		s.inspectOffers(o, c.o.Plugins.Declared(s.name))
 		s.inspectIgnoredInput(o, c.o.Plugins.Declared(s.name))

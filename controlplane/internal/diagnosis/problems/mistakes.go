@@ -57,6 +57,7 @@ func Mistakes(plugins *pluginset.Set) func(*entity.Def, schema.Object, string) [
 		}
 		if source := schema.GetString(o, "condition"); source != "" && def.Kind() == kindPlugins {
 			s.reportMistakes("condition", condition.ReviewCondition(source))
+			s.refuseEarlyClaims(o, plugins)
 		}
 		if def.Kind() == kindRoutes {
 			s.inspectComparisons(o)

@@ -118,6 +118,7 @@ func (q *search) findingsOf(s *summary) []finding {
 	}
 
 	list = append(list, q.absentConsumer(s)...)
+	list = append(list, q.index.absentClaims(s)...)
 	list = append(list, q.index.unreachedLiterals(s)...)
 	list = append(list, q.emptySelections(s)...)
 	list = append(list, q.index.uncountedLogins(s)...)
