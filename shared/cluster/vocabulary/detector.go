@@ -77,6 +77,9 @@ func (d *Detector) add(term string) {
 		kind = term[:end]
 		hint = term[strings.LastIndexAny(term, ".:=")+1:]
 	}
+	if IsAboutClaims(term) {
+		hint = claimsHint
+	}
 	if !slices.ContainsFunc(d.hints[kind], func(known []byte) bool { return string(known) == hint }) {
 		d.hints[kind] = append(d.hints[kind], []byte(hint))
 	}

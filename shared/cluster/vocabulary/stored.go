@@ -51,6 +51,9 @@ func eachMember(term string, fields []schema.Field, yield func(string, *schema.F
 			if hasExtended(term+"."+f.Name, f) {
 				yield(term+"."+f.Name+extended, nil)
 			}
+			if mayReadClaims(term+"."+f.Name, f) {
+				yield(term+"."+f.Name+withClaims, nil)
+			}
 			eachWithin(term+"."+f.Name, f, yield)
 		}
 	}

@@ -8,6 +8,7 @@
 //	routes.protocols=ws          one of those values
 //	plugins:acl                  a subschema
 //	plugins:acl.config.allow     its field
+//	plugins.condition(claims)    a value that reads access_token.claims
 package vocabulary
 
 import (
@@ -67,6 +68,9 @@ func (s Set) addField(term string, f *schema.Field) {
 	}
 	if hasExtended(term, f) {
 		s[term+extended] = true
+	}
+	if mayReadClaims(term, f) {
+		s[term+withClaims] = true
 	}
 
 	s.addRecord(term, f.Fields)

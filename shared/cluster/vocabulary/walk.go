@@ -48,6 +48,9 @@ func (w Walker) record(term string, fields []schema.Field, o schema.Object, pare
 		}
 		set := parentIsSet && isSet(f, value)
 		w.Visit(path, set)
+		if readsClaims(path, f, value) {
+			w.Visit(path+withClaims, true)
+		}
 		w.value(path, f, value, set)
 	}
 }

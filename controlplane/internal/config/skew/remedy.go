@@ -3,6 +3,7 @@ package skew
 import (
 	"strings"
 
+	"github.com/sluice-gateway/sluice/shared/cluster/vocabulary"
 	"github.com/sluice-gateway/sluice/shared/pdk"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 )
@@ -14,6 +15,8 @@ func Remedy(bundled *pluginset.Set, term string) string {
 	switch {
 	case field == "":
 		step = "Delete the entity."
+	case vocabulary.IsAboutClaims(term):
+		step = "Remove its uses of access_token.claims."
 	case strings.Contains(field, "="):
 		step = "Give the field a value that the release knows."
 	}
