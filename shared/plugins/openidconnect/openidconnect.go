@@ -44,13 +44,14 @@ var Plugin = &pdk.Plugin{
 	Traits: trait.Plugin{
 		Cloneable: true,
 
-		SendsSecrets: trait.Nowhere,
-		SecretAccess: trait.Reads,
-		Credentials:  secretNames,
-		Anonymous:    "config.anonymous",
-		NamesGroups:  trait.ConfigSets("authenticated_groups_claim"),
-		AlwaysDumped: []string{"config." + saltField},
-		Denials:      denial.Declare(denial.List{Field: "config.claims_forbidden"}),
+		SendsSecrets:   trait.Nowhere,
+		SecretAccess:   trait.Reads,
+		Credentials:    secretNames,
+		VerifiesTokens: true,
+		Anonymous:      "config.anonymous",
+		NamesGroups:    trait.ConfigSets("authenticated_groups_claim"),
+		AlwaysDumped:   []string{"config." + saltField},
+		Denials:        denial.Declare(denial.List{Field: "config.claims_forbidden"}),
 	},
 }
 
@@ -292,6 +293,7 @@ func (r *request) admitIdentity(id *identity, consumer *entity.Consumer, groups 
 		r.hideCredential()
 	}
 	idp.Admit(r.x, consumer, id.credential)
+	r.publishClaims(id)
 	if id.Unverified && id.Access != "" { // it is a secret, although the credential lacks it
 		r.x.Secrets.Add(id.Access)
 		r.x.MarkVerified(id.Access)

@@ -56,6 +56,7 @@ func Mistakes(plugins *pluginset.Set, def *entity.Def, o schema.Object, proof st
 	}
 	if source := schema.GetString(o, "condition"); source != "" && def.Kind() == kindPlugins {
 		s.reportMistakes("condition", condition.ReviewCondition(source))
+		s.refuseEarlyClaims(o, plugins)
 	}
 	if def.Kind() == kindRoutes {
 		s.inspectComparisons(o)
