@@ -93,6 +93,29 @@ func TestLockoutByCredentialsInUse(t *testing.T) {
 	check("bob@orders: its jwt credential is changed", `PATCH /consumers/bob/jwt/jb {"algorithm":"HS512"}`)
 }
 
+// A consumer that uses two credentials may send the dropped one to this route, and the other elsewhere.
+func TestLockoutByDroppedLogin(t *testing.T) {
+	s := openShop(t)
+	s.write(`POST /consumers/alice/jwt {"key":"ja"}`, `POST /consumers/bob/jwt {"key":"jb"}`, "DELETE /consumers/expelled")
+	s.used("/jwts/ja", time.Hour)
+	s.used("/jwts/jb", time.Hour)
+	delete(s.record.lastUses, s.idAt("/key-auths/a"))
+
+	const want = "?bob@orders: also uses its key-auth credential, which the route no longer accepts"
+	const dropKeys = "DELETE /plugins/" + loginID
+	if got := summarize(s.dryRun(dropKeys, `POST /routes/orders/plugins {"name":"jwt"}`)); got != want {
+		t.Errorf("replacing the login gives %q, want %q", got, want)
+	}
+
+	s.write(
+		`POST /consumers {"username":"nobody"}`, `POST /consumers/nobody/plugins {"name":"request-termination","config":{"status_code":401}}`,
+		`PATCH /plugins/`+loginID+` {"config":{"anonymous":"nobody"}}`, `POST /routes/orders/plugins {"name":"jwt","config":{"anonymous":"nobody"}}`,
+	)
+	if got := summarize(s.dryRun(dropKeys)); got != want {
+		t.Errorf("removing one of two logins gives %q, want %q", got, want)
+	}
+}
+
 // The record may lack a caller, such as one that a file has renamed, so a review without callers must not read as an all-clear.
 func TestLockoutWithoutCallersPromisesNothing(t *testing.T) {
 	s := openShop(t)

@@ -151,6 +151,11 @@ func (t *trial) comparePlaces(from, to *place) {
 		t.findings.narrowsIn(from.route.WorkspaceID)
 	}
 
+	isAlternative := func(g *guard) bool { return g.anonymous != "" }
+	if to.hasLogin() && slices.ContainsFunc(droppedLogins(stop{place: from}, stop{place: to}), isAlternative) {
+		t.findings.narrowsIn(from.route.WorkspaceID)
+	}
+
 	for c := range to.bases {
 		earlier := from.base(c.Value.name)
 		if !narrows(c, earlier) {

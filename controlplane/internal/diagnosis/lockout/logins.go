@@ -1,6 +1,7 @@
 package lockout
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"uuid"
@@ -16,12 +17,32 @@ type doubt struct {
 
 	// remedies has each set of kinds that avoids it, with the IDs of the consumer's credentials of each kind.
 	remedies [][][]string
+	// dropped has the consumer's credentials that the route stops accepting, by the name of their login.
+	dropped map[string][]string
 }
 
-// isRemedied reports whether the consumer has lately used all the kinds of one remedy.
-func (d *doubt) isRemedied(uses map[uuid.UUID]int64) bool {
+// verdict returns the refusal, or nil if the consumer has lately used all the kinds of one remedy, and no dropped credential.
+// The record does not say which credential it sends to which route.
+func (d *doubt) verdict(uses map[uuid.UUID]int64) *finding {
 	isUnused := func(ids []string) bool { return !isAnyInUse(ids, uses) }
-	return slices.ContainsFunc(d.remedies, func(kinds [][]string) bool { return !slices.ContainsFunc(kinds, isUnused) })
+	if !slices.ContainsFunc(d.remedies, func(kinds [][]string) bool { return !slices.ContainsFunc(kinds, isUnused) }) {
+		return d.finding
+	}
+
+	for _, login := range slices.Sorted(maps.Keys(d.dropped)) {
+		if isAnyInUse(d.dropped[login], uses) {
+			d.reason = "also uses its " + login + " credential, which the route no longer accepts"
+			return d.finding
+		}
+	}
+	return nil
+}
+
+// droppedLogins returns the logins at a stop whose kind of credentials a later stop does not accept.
+func droppedLogins(from, to stop) []*guard {
+	return slices.DeleteFunc(from.logins(), func(g *guard) bool {
+		return slices.ContainsFunc(to.logins(), func(other *guard) bool { return other.credentials == g.credentials })
+	})
 }
 
 // logins returns the logins with stored credentials that run at a stop.
@@ -101,6 +122,11 @@ func (t *trial) doubtAt(x *pdk.Exchange, j *journey, c client, from, to stop, un
 	d.cause = NoCredential
 	d.plugin = names[0]
 	d.reason = "is not known to use its " + strings.Join(names, " or ") + " credential"
+
+	d.dropped = map[string][]string{}
+	for _, g := range droppedLogins(from, to) {
+		d.dropped[g.name] = t.before.credentialsOf(g.credentials, c.consumer.ID)
+	}
 
 	for subset := 1; subset < 1<<len(owned); subset++ {
 		var sent [][]string

@@ -129,8 +129,8 @@ func (r *rotation) decide(uses map[uuid.UUID]int64) *finding {
 // withoutLosses returns the refusal of a caller that uses none of the lost credentials, or nil.
 func (r *rotation) withoutLosses(uses map[uuid.UUID]int64) *finding {
 	for _, d := range r.doubts {
-		if !d.isRemedied(uses) {
-			return d.finding
+		if f := d.verdict(uses); f != nil {
+			return f
 		}
 	}
 	return r.otherwise
