@@ -27,6 +27,7 @@ func TestTraceHasTheBackendsHeaders(t *testing.T) {
 		g.put("keyauth_credentials", 1, `"key":%q,"consumer":{"id":%q}`, secret, numberedID(1)),
 		g.put("plugins", 1, `"name":"key-auth","config":{"key_names":["pass"],"hide_credentials":false}`),
 		g.put("plugins", 2, `"name":"request-transformer","config":{"remove":{"headers":["X-Removed"]},"add":{"headers":["X-Added:from-the-config"]}}`),
+		g.put("plugins", 3, `"name":"request-transformer-advanced","config":{"add":{"headers":["X-Old:$(headers.cookie or 'none')"]}}`),
 	)
 	if err := g.proxy.Traces.Start(requestlog.Trace{ID: "t", Route: numberedID(1), Count: 2, Timeout: 3600}); err != nil {
 		t.Fatal(err)
@@ -41,12 +42,14 @@ func TestTraceHasTheBackendsHeaders(t *testing.T) {
 	}
 
 	got := http.Header{}
-	for _, h := range send("Authorization: Bearer token", "Cookie: a=b", "X-Copy: key="+secret, "X-Removed: 1", "X-Twice: 1", "X-Twice: 2") {
+	for _, h := range send("Authorization: Bearer token", "Cookie: a=b", "X-Copy: key="+secret, "X-Removed: 1", "X-Twice: 1", "X-Twice: 2",
+		"X-Oidc-Data: eyJhbGciOiJub25lIn0.e30.c2ln", "Sec-WebSocket-Protocol: bearer, token", "Referer: http://u:pw@app.test/a?token=t") {
 		got.Add(h.Name, h.Value)
 	}
 	want := <-received
 	for name, masked := range map[string]string{
 		"Pass": "REDACTED", "Authorization": "REDACTED", "Cookie": "REDACTED", "X-Copy": "key=REDACTED", "X-Added": "******",
+		"X-Old": "REDACTED", "X-Oidc-Data": "REDACTED", "Sec-WebSocket-Protocol": "REDACTED", "Referer": "http://******@app.test/a?token=******",
 	} {
 		want.Set(name, masked)
 	}

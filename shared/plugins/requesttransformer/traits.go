@@ -63,7 +63,7 @@ func secretNames(config json.RawMessage) trait.Credentials {
 		}
 		for _, entry := range trait.ConfigStrings(config, "rename."+part) {
 			from, to, _ := strings.Cut(entry, ":")
-			if trait.SuggestsCredential(from) || trait.SuggestsCredential(to) {
+			if holdsCredential(from) || trait.SuggestsCredential(to) {
 				names = append(names, from, strings.TrimSpace(to))
 			}
 		}
@@ -79,8 +79,12 @@ func secretNames(config json.RawMessage) trait.Credentials {
 	return trait.Credentials{Local: names}
 }
 
+func holdsCredential(name string) bool {
+	return trait.SuggestsCredential(name) || strings.EqualFold(name, "cookie")
+}
+
 func setsCredential(name, value string) bool {
 	value = strings.ReplaceAll(value, "access_token.claims", "") // a claim is not the token
-	copiesOne := strings.Contains(value, "$(") && slices.ContainsFunc(templateNames.FindAllString(value, -1), trait.SuggestsCredential)
+	copiesOne := strings.Contains(value, "$(") && slices.ContainsFunc(templateNames.FindAllString(value, -1), holdsCredential)
 	return copiesOne || trait.SuggestsCredential(name)
 }
