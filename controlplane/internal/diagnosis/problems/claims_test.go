@@ -30,7 +30,7 @@ func TestClaimsNeedAnEarlierLogin(t *testing.T) {
 	} {
 		body := "{" + row.plugin + "}"
 		o, _ := schema.DecodeObject([]byte(body))
-		if got := Mistakes(c.o.Plugins)(c.o.Kinds.ByKind(kindPlugins), o, ""); (len(got) > 0) != row.isRefused {
+		if got := Mistakes(c.o.Plugins, c.o.Kinds.ByKind(kindPlugins), o, ""); (len(got) > 0) != row.isRefused {
 			t.Errorf("%s: got the mistakes %v, want refused = %t", body, got, row.isRefused)
 		}
 

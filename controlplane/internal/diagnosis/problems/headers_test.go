@@ -44,7 +44,6 @@ func TestEditOfAGatewayHeaderIsNamed(t *testing.T) {
 func TestARouteOnADroppedHeaderIsRefused(t *testing.T) {
 	t.Parallel()
 	kinds, _ := bundledSubjects()
-	mistakes := Mistakes(plugins.Bundled().Set)
 	c := newChecker(t)
 	for fields, want := range map[string]string{
 		`"headers":{"X-Tenant":["a"],"X-Forwarded-Ssl":["on"],"x_forwarded_for":["a"]}`: "",
@@ -58,7 +57,7 @@ func TestARouteOnADroppedHeaderIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := ""
-		for _, m := range mistakes(kinds.ByKind(kindRoutes), route, "") {
+		for _, m := range Mistakes(plugins.Bundled().Set, kinds.ByKind(kindRoutes), route, "") {
 			got += m.Field
 		}
 		listed := idsWith(drafted(t, c, []string{"routes a {" + fields + "}"}), "false_condition")
@@ -67,7 +66,7 @@ func TestARouteOnADroppedHeaderIsRefused(t *testing.T) {
 		}
 
 		route["tags"] = []any{"allow-false_condition"}
-		if got := mistakes(kinds.ByKind(kindRoutes), route, ""); got != nil {
+		if got := Mistakes(plugins.Bundled().Set, kinds.ByKind(kindRoutes), route, ""); got != nil {
 			t.Errorf("%s: got %v despite the tag", fields, got)
 		}
 	}

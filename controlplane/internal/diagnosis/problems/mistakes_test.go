@@ -28,7 +28,6 @@ func eachString(f *schema.Field, at string, isSecret bool, visit func(at string,
 func TestTextsThatStandForASecretAreRefusedInEveryPlugin(t *testing.T) {
 	t.Parallel()
 	kinds, subjects := bundledSubjects()
-	mistakes := Mistakes(plugins.Bundled().Set)
 	secrets := 0
 	for _, s := range subjects {
 		if s.of.Name != kindPlugins || s.name == kindPlugins {
@@ -38,7 +37,7 @@ func TestTextsThatStandForASecretAreRefusedInEveryPlugin(t *testing.T) {
 		eachString(fieldAt(root, "config"), "config", false, func(at string, f *schema.Field, isSecret bool) {
 			refuses := func(value string) bool {
 				o := assign(root, schema.Object{"name": s.name}, at, value).(schema.Object)
-				found := fmt.Sprint(mistakes(kinds.ByKind(kindPlugins), o, ""))
+				found := fmt.Sprint(Mistakes(plugins.Bundled().Set, kinds.ByKind(kindPlugins), o, ""))
 				if isSecret && strings.Contains(found, "S3CR3T") {
 					t.Errorf("%s %s: %s quotes a secret", s.name, at, found)
 				}
@@ -71,7 +70,6 @@ func TestANameThatCannotMatchIsRefusedInEveryDenial(t *testing.T) {
 	t.Parallel()
 	kinds, _ := bundledSubjects()
 	def := kinds.ByKind(kindPlugins)
-	mistakes := Mistakes(plugins.Bundled().Set)
 	tried := 0
 	for _, p := range plugins.All {
 		root := subject{def.Schema, p.Name}.root().field
@@ -85,11 +83,11 @@ func TestANameThatCannotMatchIsRefusedInEveryDenial(t *testing.T) {
 				}
 				tried++
 				o := assign(root, schema.Object{"name": p.Name}, at, []any{damaged}).(schema.Object)
-				if len(mistakes(def, o, "")) == 0 {
+				if len(Mistakes(plugins.Bundled().Set, def, o, "")) == 0 {
 					t.Errorf("%s %s: %q is accepted, want it refused", p.Name, at, damaged)
 				}
 				o["enabled"] = false
-				if got := mistakes(def, o, ""); got != nil {
+				if got := Mistakes(plugins.Bundled().Set, def, o, ""); got != nil {
 					t.Errorf("%s %s: got %v for a disabled plugin, want none", p.Name, at, got)
 				}
 			})
