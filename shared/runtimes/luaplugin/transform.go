@@ -19,8 +19,12 @@ type transformation struct {
 	onWrite notation.Function
 }
 
-// readWithTransformations is like notation.Read, but also accepts "transformations".
+// readWithTransformations is like notation.Read, but also accepts "transformations" and "classification".
 func readWithTransformations(name string, o schema.Object) (*schema.Schema, error) {
+	if err := dropClassifications(o); err != nil {
+		return nil, err
+	}
+
 	entries, _ := o["transformations"].([]any)
 	o = maps.Clone(o)
 	delete(o, "transformations")

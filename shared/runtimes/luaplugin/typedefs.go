@@ -16,13 +16,20 @@ import (
 // schemaModules returns the modules that schema.lua and daos.lua require.
 func schemaModules() map[string]glua.LGFunction {
 	return map[string]glua.LGFunction{
-		"kong.db.schema.typedefs": typedefModule(typedefs),
+		"kong.db.schema.typedefs": openTypedefs,
 		"kong.tools.redis.schema": typedefModule(func() map[string]schema.Field { return map[string]schema.Field{"config_schema": schema.Redis()} }),
 		"sluice.jsonschema":       openJSONSchema,
 		"sluice.schema": func(l *glua.LState) int {
 			return lua.Return(l, l.SetFuncs(l.NewTable(), map[string]glua.LGFunction{"process": processValue}))
 		},
 	}
+}
+
+func openTypedefs(l *glua.LState) int {
+	typedefModule(typedefs)(l)
+	module := l.Get(-1)
+	l.SetField(module, "classification", classificationConstants(l))
+	return 1
 }
 
 func typedefs() map[string]schema.Field {
