@@ -94,7 +94,7 @@ func (c *ControlPlane) loadPlugins(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.luaPlugins = enabled.LuaOptions().Plugins
+	c.installed = enabled
 
 	registry, rules, err := c.openFilters(enabled) //nolint:contextcheck // not tied to the startup context
 	if err != nil {

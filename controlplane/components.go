@@ -107,8 +107,8 @@ type ControlPlane struct {
 	// ignoredStoreOptions describes the options of store_url that have no effect.
 	ignoredStoreOptions []string
 	kongWatcher         *kongdb.Watcher // nil without use_kong_database
-	// luaPlugins names the enabled plugins that are written in Lua.
-	luaPlugins []string
+	// installed has the enabled plugins as they were loaded at the start.
+	installed *plugins.Registry
 
 	adminListeners, statusListeners, managerListeners []listen.HTTP
 	clusterListeners                                  []net.Listener

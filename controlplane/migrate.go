@@ -59,7 +59,14 @@ func (o Options) migrateOffline(ctx context.Context, dryRun bool, use func(*migr
 }
 
 func (c *ControlPlane) migrationTarget(s *settings.Settings) *migrate.Target {
-	return &migrate.Target{Declarative: c.declarative, Problems: c.problems, Kinds: c.kinds, Store: c.store, Settings: s, LuaPlugins: c.luaPlugins}
+	return &migrate.Target{
+		Declarative: c.declarative,
+		Problems:    c.problems,
+		Kinds:       c.kinds,
+		Store:       c.store,
+		Settings:    s,
+		LuaPlugins:  c.installed.LuaOptions().Plugins,
+	}
 }
 
 // localHandler serves the socket through which commands reach a running control plane.

@@ -123,7 +123,7 @@ func (d deletions) log(log hclog.Logger, file state.StartupFile) {
 // off it also reloads declarative_config, as Kong does. A part that fails to load keeps its previous
 // state.
 func (c *ControlPlane) Reload(ctx context.Context) error {
-	err := errors.Join(c.logs.Reopen(), c.reloadCertificates())
+	err := errors.Join(c.logs.Reopen(), c.reloadCertificates(), c.installed.CheckFilesUnchanged())
 	file := state.StartupFileOf(c.s)
 	if file.Role != state.FileIsSource || file.Path == "" {
 		return err

@@ -408,5 +408,5 @@ func (d *DataPlane) Reload() error {
 	if err = errors.Join(err, d.tls.Reload(), d.logs.Reopen()); err == nil {
 		d.log.Info("logs reopened and certificates reloaded")
 	}
-	return err
+	return errors.Join(err, d.registry.CheckFilesUnchanged())
 }

@@ -102,6 +102,17 @@ func (r *Registry) withPlugins(custom []*pdk.Plugin) (out *Registry, err error) 
 // registry returned by Load.
 func (r *Registry) LuaOptions() kit.Options { return r.lua }
 
+// CheckFilesUnchanged returns an error if the process runs Lua code from files that were edited since. Kong loads
+// the new code on a reload and Sluice does not, so the user must be told. r must come from Load.
+func (r *Registry) CheckFilesUnchanged() error {
+	files := r.lua.Loader.ChangedFiles()
+	if len(files) == 0 {
+		return nil
+	}
+	return fmt.Errorf(`changed Lua files take effect only after a restart: %s; to edit a plugin without restarts, upload it with "sluice plugin push"`,
+		strings.Join(files, ", "))
+}
+
 // ExplainMissing improves the unknown-plugin error. It suggests a name if one was mistyped, and does not
 // tell users to add a name that the plugins setting already lists. Call it before kinds is in use.
 func (r *Registry) ExplainMissing(kinds *entity.Kinds) {

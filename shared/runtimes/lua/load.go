@@ -62,7 +62,7 @@ func readPieces(l *glua.LState, reader *glua.LFunction) string {
 func loadFile(l *glua.LState) int {
 	file := checkString(l, 1)
 	env := l.OptTable(3, RunOf(l).m.installedGlobals)
-	source, err := readSource(file)
+	source, err := ReadSource(file)
 	if err != nil {
 		return Result(l, nil, errors.New("cannot open "+file+": "+systemMessage(err)))
 	}

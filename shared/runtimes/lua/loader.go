@@ -1,6 +1,8 @@
 package lua
 
 import (
+	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +27,13 @@ type Loader struct {
 	Bundled fs.FS
 
 	compiled sync.Map // *glua.FunctionProto by module name
+	files    sync.Map // loadedFile by module name, for the modules that are not bundled
+}
+
+// loadedFile is where the code of a module came from.
+type loadedFile struct {
+	packagePath, file string
+	digest            [sha256.Size]byte
 }
 
 // Reasons why a module cannot be loaded.
@@ -98,23 +107,20 @@ func (d *Loader) load(name, packagePath string) (*glua.FunctionProto, error) {
 		return proto, nil
 	}
 
-	file, err := d.Find(name)
+	file, err := d.findIn(name, packagePath)
 	if err != nil {
-		// Some plugins extend package.path to find the libraries that they ship.
-		file = searchPath(strings.Split(packagePath, ";"), name)
-		if file == "" {
-			return nil, fmt.Errorf("module '%s' not found: %w", name, err)
-		}
+		return nil, err
 	}
 
 	var source string
-	if file == "" {
+	isBundled := file == ""
+	if isBundled {
 		var b []byte
 		file = name + ".lua"
 		b, err = fs.ReadFile(d.Bundled, file)
 		source = string(b)
 	} else {
-		source, err = readSource(file)
+		source, err = ReadSource(file)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("load module '%s': %w", name, err)
@@ -124,12 +130,41 @@ func (d *Loader) load(name, packagePath string) (*glua.FunctionProto, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load module '%s': %w", name, err)
 	}
+	if !isBundled {
+		d.files.Store(name, loadedFile{packagePath, file, sha256.Sum256([]byte(source))})
+	}
 	d.compiled.Store(name, proto)
 	return proto, nil
 }
 
-// readSource reads a Lua file without its byte order mark and "#!" line.
-func readSource(file string) (string, error) {
+// findIn is Find for a VM with the given package.path, which some plugins extend to find the libraries that they ship.
+func (d *Loader) findIn(name, packagePath string) (string, error) {
+	file, err := d.Find(name)
+	if err == nil {
+		return file, nil
+	}
+	if file := searchPath(strings.Split(packagePath, ";"), name); file != "" {
+		return file, nil
+	}
+	return "", fmt.Errorf("module '%s' not found: %w", name, err)
+}
+
+// ChangedFiles returns the sorted files of the loaded modules for which a new Loader would find other code, or none.
+func (d *Loader) ChangedFiles() (files []string) {
+	for name, value := range d.files.Range {
+		loaded := value.(loadedFile)
+		file, _ := d.findIn(name.(string), loaded.packagePath) // reading "" fails
+		source, err := ReadSource(file)
+		if err != nil || sha256.Sum256([]byte(source)) != loaded.digest {
+			files = append(files, cmp.Or(file, loaded.file))
+		}
+	}
+	slices.Sort(files)
+	return slices.Compact(files)
+}
+
+// ReadSource reads a Lua file without its byte order mark and "#!" line, and with "\n" as its line end.
+func ReadSource(file string) (string, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return "", err
@@ -161,7 +196,7 @@ type Dependency struct {
 // Dependencies lists what a file requires, without running it. Calls under pcall are left out:
 // the file handles their failure.
 func Dependencies(file string) ([]Dependency, error) {
-	source, err := readSource(file)
+	source, err := ReadSource(file)
 	if err != nil {
 		return nil, err
 	}

@@ -64,7 +64,7 @@ type UnsupportedCall struct {
 // lists writes such as kong.db.keys:insert, which work only in the plugin that defines the entity, and the
 // first mention of Connector.
 func UnsupportedCalls(file string) ([]UnsupportedCall, error) {
-	source, err := readSource(file)
+	source, err := ReadSource(file)
 	if err != nil {
 		return nil, err
 	}
