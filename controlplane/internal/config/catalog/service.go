@@ -93,9 +93,9 @@ type Catalog struct {
 	// clientDeletesLast is set by DeletingLast.
 	clientDeletesLast bool
 	permissions       permissionStore
-	// newWorkspace is the workspace that the current write creates, or nil. Retries must reuse it: entity IDs are
-	// derived from the workspace ID, so a new one would miss the cached validations.
-	newWorkspace schema.Object
+	// newWorkspace points to the workspace that the current write creates, or to nil. All copies in one write share it, because
+	// retries must reuse it: entity IDs are derived from the workspace ID, so a new one would miss the cached validations.
+	newWorkspace *schema.Object
 }
 
 var _ API = (*Catalog)(nil)

@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/internal/validate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // updateWithValidation wraps Store.Update for writes that validate entities.
@@ -42,6 +43,7 @@ func (c *Catalog) withDeferredValidation(ctx context.Context, try func(c *Catalo
 	attempt := *c
 	attempt.client = c.clientOf(ctx)
 	attempt.clientDeletesLast = ctx.Value(deletesLastKey{}) != nil
+	attempt.newWorkspace = new(schema.Object)
 	validator := c.validator
 	if batch.IsPreview(ctx) {
 		validator = validator.ForPreview()

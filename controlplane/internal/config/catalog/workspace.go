@@ -116,7 +116,7 @@ func (c *Catalog) ensureWorkspace(tx store.WriteTx, name string) (id string, err
 		return "", err
 	}
 
-	o = c.newWorkspace
+	o = *c.newWorkspace
 	if o == nil {
 		if o, err = k.Schema.Process(schema.Object{"name": name}, schema.Insert, nil); err != nil {
 			return "", err
@@ -124,7 +124,7 @@ func (c *Catalog) ensureWorkspace(tx store.WriteTx, name string) (id string, err
 		if name == model.DefaultWorkspaceName {
 			o["id"] = record.DefaultWorkspaceID // data planes are not sent this workspace
 		}
-		c.newWorkspace = o
+		*c.newWorkspace = o
 	}
 
 	if err := c.checkWorkspace(k, o, nil, false); err != nil {
