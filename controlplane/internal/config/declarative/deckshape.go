@@ -6,6 +6,7 @@ import (
 	"uuid"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -62,6 +63,8 @@ func (s *deckShaper) add(e bulk.Dumped) (err error) {
 		err = s.completeConsumer(e.Fields)
 	case "consumer_groups":
 		err = s.completeGroup(e.Fields)
+	case entity.KindCustomPlugins:
+		delete(e.Fields, "role") // the handler declares it
 	case "key_sets":
 		err = s.hoist(e.Fields, "keys", "set", nil)
 	case "services":

@@ -5,9 +5,12 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/review"
+	"github.com/sluice-gateway/sluice/controlplane/internal/store/spool"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -37,12 +40,22 @@ func (s *Service) WriteDump(ctx context.Context, w io.Writer, workspace string, 
 		return err
 	}
 
-	file.meta = dumpMeta(dump, name)
+	file.setMeta(dump, name)
 	return file.WriteJSON(w)
 }
 
-// dumpMeta returns the members of a dump that are not lists of entities.
-func dumpMeta(dump *bulk.Dump, workspace string) schema.Object {
+// WriteCustomPlugin writes a YAML file that has only one entity of custom_plugins.
+func WriteCustomPlugin(w io.Writer, plugin schema.Object) error {
+	file := newDumpFile(spool.NewCodec())
+	if err := file.add(entity.KindCustomPlugins, plugin); err != nil {
+		return err
+	}
+	file.setMeta(&bulk.Dump{}, defaultWorkspace)
+	return file.WriteYAML(w)
+}
+
+// setMeta sets the members that are not lists of entities. The lists must be complete.
+func (f *DumpFile) setMeta(dump *bulk.Dump, workspace string) {
 	document := schema.Object{"_format_version": versions[len(versions)-1]}
 	if dump.Stored {
 		document["_transform"] = false
@@ -57,6 +70,9 @@ func dumpMeta(dump *bulk.Dump, workspace string) schema.Object {
 	}
 	if dump.Selection.SkipConsumers {
 		info["skip_consumers"] = true // without it, applying the dump would delete all consumers; decK would too, but it refuses this field
+	}
+	if slices.ContainsFunc(f.keys(), entity.DefinesPlugins) {
+		info["include_plugin_definitions"] = true // decK refuses the definitions without it
 	}
 
 	mark := schema.Object{}
@@ -81,5 +97,5 @@ func dumpMeta(dump *bulk.Dump, workspace string) schema.Object {
 	if len(info) > 0 {
 		document["_info"] = info
 	}
-	return document
+	f.meta = document
 }

@@ -106,7 +106,7 @@ func (f *DumpFile) keys() []string {
 
 // WriteYAML writes block YAML.
 func (f *DumpFile) WriteYAML(w io.Writer) error {
-	var text yamlWriter
+	text := yamlWriter{hasBlocks: true}
 	for _, key := range f.keys() {
 		if f.lists[key] == nil {
 			if err := text.writeMapping(schema.Object{key: f.meta[key]}, 0); err != nil {

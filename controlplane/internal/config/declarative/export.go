@@ -30,7 +30,7 @@ func (s *Service) WriteExport(ctx context.Context, dst io.Writer, workspace stri
 	}
 
 	in := s.o.Catalog.In(id)
-	w := yamlWriter{fmt.Appendf(nil, "_format_version: '%s'\n_transform: false\n", versions[len(versions)-1])}
+	w := yamlWriter{b: fmt.Appendf(nil, "_format_version: '%s'\n_transform: false\n", versions[len(versions)-1])}
 	if name != defaultWorkspace {
 		if err := w.writeMapping(schema.Object{"_workspace": name}, 0); err != nil {
 			return fmt.Errorf("write the workspace: %w", err)

@@ -23,9 +23,9 @@ func (s *Service) Export(ctx context.Context, workspace string) (string, error) 
 	return text.String(), err
 }
 
-// WriteYAML writes an object as Export does.
+// WriteYAML writes an object as a dump does.
 func WriteYAML(o schema.Object) (string, error) {
-	var w yamlWriter
+	w := yamlWriter{hasBlocks: true}
 	err := w.writeMapping(o, 0)
 	return string(w.b), err
 }

@@ -14,7 +14,11 @@ import (
 // yamlWriter writes JSON-compatible values as block YAML with sorted keys. Strings are unquoted where
 // that is unambiguous, and quoted as in JSON otherwise. The output is deterministic. The YAML library
 // takes 40 times as long (3 s for 20,000 entities) and needs the whole document in memory.
-type yamlWriter struct{ b []byte }
+type yamlWriter struct {
+	b []byte
+	// hasBlocks writes texts of several lines, such as code, as literal block scalars.
+	hasBlocks bool
+}
 
 // plainText matches the strings that are written without quotes.
 var plainText = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_./-]{0,200}$`)
@@ -78,6 +82,11 @@ func (w *yamlWriter) writeKey(name string, indent int) {
 // writeValue writes the value after a colon, and ends the line.
 func (w *yamlWriter) writeValue(v any, indent int) error {
 	switch v := v.(type) {
+	case string:
+		if w.hasBlocks && fitsBlock(v) {
+			w.writeBlock(v, indent)
+			return nil
+		}
 	case schema.Object:
 		if len(v) > 0 {
 			w.b = append(w.b, '\n')
@@ -134,8 +143,7 @@ func (w *yamlWriter) writeString(s string) {
 			w.b = append(w.b, '\\', byte(r))
 		case r == '\n':
 			w.b = append(w.b, '\\', 'n')
-		case r < ' ', r >= 0x7f && r < 0xa0, r == 0x2028, r == 0x2029, r == 0xfeff, r == 0xfffe, r == 0xffff,
-			r == '$' && strings.HasPrefix(s[i:], templateStart):
+		case isUnprintable(r), r == '$' && strings.HasPrefix(s[i:], templateStart):
 			w.b = fmt.Appendf(w.b, `\u%04x`, r)
 		default:
 			w.b = utf8.AppendRune(w.b, r)
@@ -143,4 +151,41 @@ func (w *yamlWriter) writeString(s string) {
 	}
 
 	w.b = append(w.b, '"')
+}
+
+// isUnprintable reports whether YAML forbids a character, or may read it as white space or a line break.
+func isUnprintable(r rune) bool {
+	isControl := r < ' ' || (r >= 0x7f && r < 0xa0)
+	return isControl || r == 0x2028 || r == 0x2029 || r == 0xfeff || r == 0xfffe || r == 0xffff
+}
+
+// fitsBlock reports whether a text has a line break, and is read back unchanged from a block, which has no escapes.
+func fitsBlock(s string) bool {
+	needsEscape := func(r rune) bool { return isUnprintable(r) && r != '\n' && r != '\t' }
+	if !strings.Contains(s, "\n") || strings.ContainsFunc(s, needsEscape) || strings.Contains(s, templateStart) {
+		return false
+	}
+
+	// The first line sets a block's indentation, and blank lines at its end are dropped.
+	lines := strings.Split(strings.TrimSuffix(s, "\n"), "\n")
+	startsAtMargin := strings.TrimLeft(s, " \t\n") == s
+	return startsAtMargin && strings.TrimSpace(lines[len(lines)-1]) != ""
+}
+
+// writeBlock writes a text that fitsBlock after a colon or dash.
+func (w *yamlWriter) writeBlock(s string, indent int) {
+	s, endsLine := strings.CutSuffix(s, "\n")
+	if endsLine {
+		w.b = append(w.b, " |\n"...)
+	} else {
+		w.b = append(w.b, " |-\n"...)
+	}
+
+	for line := range strings.SplitSeq(s, "\n") {
+		if line != "" {
+			w.writeIndent(indent)
+		}
+		w.b = append(w.b, line...)
+		w.b = append(w.b, '\n')
+	}
 }
