@@ -16,6 +16,12 @@ import (
 var mainFields = strings.Fields(`name instance_name username custom_id target prefix group kid client_id
 	protocol host hostname port path protocols methods hosts paths expression snis strip_path algorithm weight enabled`)
 
+// ownFields are further columns of some kinds. They show a field's default if an entity omits it.
+var ownFields = map[string][]string{
+	entity.KindCustomPlugins: {"role"},
+	entity.KindClonedPlugins: {"ref", "priority"},
+}
+
 // printRows prints one row for each entity. It omits the columns in which no entity has a value.
 func (g Get) printRows(def *entity.Def, list *entityList) error {
 	if len(list.entities) == 0 {
@@ -24,6 +30,12 @@ func (g Get) printRows(def *entity.Def, list *entityList) error {
 	}
 
 	columns := slices.Clone(mainFields)
+	for _, field := range ownFields[def.Kind()] {
+		columns = append(columns, field)
+		for _, o := range list.entities {
+			o[field] = cmp.Or(o[field], def.Schema.Field(field).Default)
+		}
+	}
 	for i := range def.Schema.Fields {
 		if f := &def.Schema.Fields[i]; f.Type == schema.Foreign {
 			columns = append(columns, f.Name)
@@ -52,7 +64,7 @@ func (g Get) printRows(def *entity.Def, list *entityList) error {
 	return t.flush()
 }
 
-// printFields prints one row for each field that has a value, and an empty row between entities.
+// printFields prints one row for each line of each field that has a value, and an empty row between entities.
 func (g Get) printFields(def *entity.Def, list *entityList) error {
 	t := newTable(g.Out, "FIELD", "VALUE")
 	for i, o := range list.entities {
@@ -70,7 +82,11 @@ func (l *entityList) addFields(t table, prefix string, o schema.Object) {
 		if record, ok := o[field].(schema.Object); ok && referencedID(record) == "" {
 			l.addFields(t, prefix+field+".", record)
 		} else if text := l.cell(o[field]); text != "" {
-			t.addRow(prefix+field, text)
+			label := prefix + field
+			for _, line := range displayLines(text) {
+				t.addRow(label, line)
+				label = ""
+			}
 		}
 	}
 }

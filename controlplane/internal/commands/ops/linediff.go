@@ -3,6 +3,8 @@ package ops
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/pmezard/go-difflib/difflib"
@@ -15,33 +17,68 @@ const (
 	contextLines = 3
 )
 
-// lineDiff returns the unified diff of two JSON strings. It returns nil for other values, if neither has
-// several lines, or if no line differs.
+// lineDiff returns the unified diff of two JSON values that are texts, lists of texts or unset. It returns nil for
+// other values, if no text has several lines, or if no line differs.
 func lineDiff(before, after json.RawMessage) []string {
-	a := linesOf(before)
-	b := linesOf(after)
-	if a == nil || b == nil || max(len(a), len(b)) == 1 {
+	a, okBefore := textsOf(before)
+	b, okAfter := textsOf(after)
+	if !okBefore || !okAfter {
 		return nil
 	}
-	text, err := difflib.GetUnifiedDiffString(difflib.UnifiedDiff{A: a, B: b, Context: contextLines})
+	if len(a) > 0 && len(b) > 0 {
+		indentJSON(a)
+		indentJSON(b)
+	}
+	if !slices.ContainsFunc(slices.Concat(a, b), hasSeveralLines) {
+		return nil
+	}
+
+	isList := max(len(a), len(b)) > 1
+	text, err := difflib.GetUnifiedDiffString(difflib.UnifiedDiff{A: linesOf(a, isList), B: linesOf(b, isList), Context: contextLines})
 	if err != nil || text == "" {
 		return nil
 	}
-	return strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+	return displayLines(text)
 }
 
-// linesOf returns the lines of a JSON string, or nil for another value.
-func linesOf(value json.RawMessage) []string {
+// textsOf returns the strings of a JSON string or list. null and "" have none. ok is false for other values.
+func textsOf(value json.RawMessage) (texts []string, ok bool) {
 	var text string
-	if err := json.Unmarshal(value, &text); err != nil || text == "" {
-		return nil
+	if len(value) > 0 && json.Unmarshal(value, &text) != nil {
+		err := json.Unmarshal(value, &texts)
+		return texts, err == nil
 	}
-	text = strings.TrimSuffix(text, "\n")
-	if len(text) >= longJSON && !strings.Contains(text, "\n") {
+	if text == "" {
+		return nil, true
+	}
+	return []string{text}, true
+}
+
+// indentJSON spreads each long JSON document that is on one line over several.
+func indentJSON(texts []string) {
+	for i, text := range texts {
 		var indented bytes.Buffer
-		if err := json.Indent(&indented, []byte(text), "", "  "); err == nil {
-			text = indented.String()
+		if len(text) >= longJSON && !hasSeveralLines(text) && json.Indent(&indented, []byte(text), "", "  ") == nil {
+			texts[i] = indented.String()
 		}
 	}
-	return difflib.SplitLines(text)
+}
+
+func hasSeveralLines(text string) bool { return strings.Contains(strings.TrimSuffix(text, "\n"), "\n") }
+
+// linesOf returns the lines of texts, with their ends. In a list, a line such as "[2]" precedes each text.
+func linesOf(texts []string, isList bool) (lines []string) {
+	for i, text := range texts {
+		if isList {
+			lines = append(lines, fmt.Sprintf("[%d]\n", i+1))
+		}
+		lines = append(lines, difflib.SplitLines(strings.TrimSuffix(text, "\n"))...)
+	}
+	return lines
+}
+
+// displayLines splits a text for a table, which would show a tab as one space.
+func displayLines(text string) []string {
+	text = strings.ReplaceAll(text, "\t", "    ")
+	return strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 }

@@ -79,6 +79,20 @@ func (f changedField) withNames() changedField {
 	return changedField{Field: strings.TrimSuffix(f.Field, ".id"), Before: json.RawMessage(before), After: json.RawMessage(after)}
 }
 
+// lines returns the line diff of a field with texts of several lines, and otherwise one line with its values.
+func (f changedField) lines(values string) []string {
+	diff := lineDiff(f.Before, f.After)
+	if diff == nil {
+		return []string{"    " + f.Field + ": " + values}
+	}
+
+	lines := []string{"    " + f.Field + ":"}
+	for _, line := range diff {
+		lines = append(lines, "      "+line)
+	}
+	return lines
+}
+
 // label returns a text such as "plugin cors (route orders)".
 func (c *plannedChange) label() string {
 	words := []string{strings.TrimSuffix(c.Kind, "s"), cmp.Or(c.Name, c.ID)}
@@ -115,21 +129,14 @@ func (p *syncPlan) print(out io.Writer) error {
 		case history.Created:
 			add("+ create %s", c.label())
 			for _, f := range c.Fields {
-				add("    %s: %s", f.Field, f.After)
+				lines = append(lines, f.lines(string(f.After))...)
 			}
 		case history.Deleted:
 			add("- delete %s", c.label())
 		default:
 			add("~ update %s", c.label())
 			for _, f := range c.Fields {
-				if diff := lineDiff(f.Before, f.After); diff != nil {
-					add("    %s:", f.Field)
-					for _, line := range diff {
-						add("      %s", line)
-					}
-					continue
-				}
-				add("    %s: %s -> %s", f.Field, f.Before, f.After)
+				lines = append(lines, f.lines(fmt.Sprintf("%s -> %s", f.Before, f.After))...)
 			}
 		}
 
