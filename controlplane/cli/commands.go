@@ -83,6 +83,7 @@ and creates the store if there is none. With database = off, the configuration c
 		diffCommand,
 		applyCommand,
 		dumpCommand,
+		pluginPushCommand(),
 		historyCommand,
 		rollbackCommand,
 		purgeCommand,

@@ -118,16 +118,27 @@ func wantsEffect(c *command.Invocation) bool {
 func addApplyFlags(f *flag.FlagSet) {
 	addEffectFlag(f)
 	f.Bool("yes", false, "do not ask")
+	addWaitTimeoutFlag(f)
+}
+
+func addWaitTimeoutFlag(f *flag.FlagSet) {
 	f.Duration("wait-timeout", time.Minute, "`TIME` to wait for the data planes, up to 10m (default 1m)")
 }
 
+func waitTimeout(c *command.Invocation) (time.Duration, error) {
+	timeout, _ := time.ParseDuration(c.Flag("wait-timeout")) // the flag has parsed it
+	if timeout <= 0 || timeout > 10*time.Minute {
+		return 0, errors.New("--wait-timeout: expected more than 0 and at most 10m")
+	}
+	return timeout, nil
+}
+
 // newApply reads the flags of addApplyFlags.
-func newApply(c *command.Invocation, s ops.Sync) (ops.Apply, error) {
-	a := ops.Apply{Sync: s}
+func newApply(c *command.Invocation, s ops.Sync) (a ops.Apply, err error) {
+	a.Sync = s
 	a.Effect = wantsEffect(c)
-	a.WaitTimeout, _ = time.ParseDuration(c.Flag("wait-timeout")) // the flag has parsed it
-	if a.WaitTimeout <= 0 || a.WaitTimeout > 10*time.Minute {
-		return a, errors.New("--wait-timeout: expected more than 0 and at most 10m")
+	if a.WaitTimeout, err = waitTimeout(c); err != nil {
+		return a, err
 	}
 	if !c.Bool("yes") {
 		a.Answers = bufio.NewReader(os.Stdin)

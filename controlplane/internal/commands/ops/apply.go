@@ -2,27 +2,20 @@ package ops
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/sluice-gateway/sluice/controlplane/internal/config/filewatch"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout"
 )
 
-const (
-	watchInterval = 250 * time.Millisecond
-	// watchRetryDelay is the pause before the same files are tried again.
-	watchRetryDelay = 3 * time.Second
-
-	applyQuestion = "Apply these changes? [y/N] "
-)
+const applyQuestion = "Apply these changes? [y/N] "
 
 // Apply makes a gateway's configuration match files.
 type Apply struct {
@@ -98,7 +91,7 @@ func requireYes(answer string) error {
 
 func (a Apply) commit(ctx context.Context, p *syncPlan) error {
 	stop := a.showProgress("Applying and waiting for the data planes", len(p.files.JSON) > largeDocument)
-	header, _, err := p.post(ctx, "?fingerprint="+url.QueryEscape(p.Fingerprint), a.waitHeader())
+	header, _, err := p.post(ctx, "?fingerprint="+url.QueryEscape(p.Fingerprint), waitHeader(a.WaitTimeout))
 	stop()
 	if err != nil {
 		return err
@@ -106,68 +99,24 @@ func (a Apply) commit(ctx context.Context, p *syncPlan) error {
 	return a.reportApplied(p, header)
 }
 
-func (a Apply) waitHeader() http.Header {
-	return http.Header{"X-Sluice-Wait": {"all"}, "X-Sluice-Wait-Timeout": {a.WaitTimeout.String()}}
-}
-
 // reportApplied prints the outcome of a write, and fails unless all data planes serve it.
-func (a Apply) reportApplied(p *syncPlan, header http.Header) (err error) {
-	revision, _ := strconv.Atoi(header.Get("X-Sluice-Revision"))
-	var applied, total int
-	if _, err := fmt.Sscanf(header.Get("X-Sluice-Applied"), "%d/%d", &applied, &total); err != nil {
-		return fmt.Errorf("the change is stored, but the response has no valid X-Sluice-Applied: %w", err)
+func (a Apply) reportApplied(p *syncPlan, header http.Header) error {
+	d, err := readDelivery(header)
+	if err != nil {
+		return err
 	}
 
 	if a.JSON {
-		p.members["revision"] = revision
-		p.members["nodes"] = map[string]int{"applied": applied, "total": total}
+		p.members["revision"] = d.revision
+		p.members["nodes"] = map[string]int{"applied": d.applied, "total": d.total}
 		err = printJSON(a.Out, p.members)
 	} else if p.Changes > 0 {
-		_, err = fmt.Fprintf(a.Out, "Applied revision %d, live on %d of %d data planes.\n", revision, applied, total)
+		_, err = fmt.Fprintf(a.Out, "Applied %s.\n", d)
 	}
-
-	var details strings.Builder
-	for _, name := range []string{"Missing", "Refused", "Refused-Reasons"} {
-		if value := header.Get("X-Sluice-" + name); value != "" {
-			fmt.Fprintf(&details, "\n  %s: %s", name, value)
-		}
-	}
-
-	if applied < total || details.Len() > 0 {
-		return fmt.Errorf("revision %d is stored, but not all data planes serve it%s", revision, &details)
-	}
-	return err
+	return cmp.Or(d.check(), err)
 }
 
-// Watch calls Run at the start and after each change of the files, until ctx ends. It passes errors to
-// report, and retries while the gateway is unavailable or a rollout is in the way.
+// Watch calls Run at the start and after each change of the files; see watchFiles.
 func (a Apply) Watch(ctx context.Context, report func(error)) {
-	tick := time.NewTicker(watchInterval)
-	defer tick.Stop()
-
-	var previous, applied string
-	for ctx.Err() == nil {
-		// The files must stay the same for one interval, because editors save in several steps.
-		current := filewatch.Version(a.Paths...)
-		tick.Reset(watchInterval)
-		if current == previous && current != applied && filewatch.Unfinished(a.Paths...) == "" {
-			err := a.Run(ctx)
-			if err != nil && ctx.Err() == nil {
-				report(err)
-			}
-			if isOutage(err) || isRolloutConflict(err) {
-				tick.Reset(watchRetryDelay)
-			} else {
-				applied = current
-				tick.Reset(watchInterval)
-				a.say("Watching for changes.")
-			}
-		}
-
-		previous = current
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		}
-	}
+	watchFiles(ctx, func() []string { return a.Paths }, a.Run, report, a.Messages)
 }
