@@ -24,6 +24,10 @@ const (
 	maxResponse = 256 << 20
 )
 
+const credentialsHint = "; pass credentials with --header 'Kong-Admin-Token: ...'"
+
+var errForbidden = errors.New("403 Forbidden" + credentialsHint)
+
 var errNotFound = errors.New("404 Not Found")
 
 // object is an entity whose values stay raw JSON, so that large numbers do not lose precision.
@@ -96,8 +100,10 @@ func (c *client) get(ctx context.Context, path string, query url.Values, into an
 		err = fmt.Errorf("not a response of Kong's Admin API: %w", err)
 	case http.StatusNotFound:
 		err = errNotFound
-	case http.StatusUnauthorized, http.StatusForbidden:
-		err = fmt.Errorf("%d %s; pass credentials with --header 'Kong-Admin-Token: ...'", code, http.StatusText(code))
+	case http.StatusUnauthorized:
+		err = errors.New("401 Unauthorized" + credentialsHint)
+	case http.StatusForbidden:
+		err = errForbidden
 	default:
 		err = fmt.Errorf("%d %s", code, http.StatusText(code))
 	}

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/url"
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/commands/verdict"
+	"github.com/sluice-gateway/sluice/shared/entity"
 )
 
 // progressInterval is the number of entities between two progress lines.
@@ -17,7 +19,7 @@ const progressInterval = 5000
 
 // notCopied are collections of Kong Enterprise that a declarative document cannot hold.
 var notCopied = []string{
-	"/admins", "/rbac/users", "/rbac/roles", "/groups", "/event-hooks", "/developers", "/applications", "/custom-plugins", "/key-auths-enc",
+	"/admins", "/rbac/users", "/rbac/roles", "/groups", "/event-hooks", "/developers", "/applications", "/key-auths-enc",
 }
 
 // kongDump builds a declarative document from an Admin API.
@@ -28,6 +30,7 @@ type kongDump struct {
 	root     string
 	entities map[string][]json.RawMessage
 	size     int
+	warnings []string
 
 	conditions conditionAdapter
 }
@@ -70,11 +73,7 @@ func readKong(ctx context.Context, o Options, collections []collection) (from so
 		if col.Kind == "filter_chains" && node.Configuration["wasm"] == false {
 			continue // the endpoint responds with 400
 		}
-		found, err := c.list(ctx, d.root+col.Path, func(e object) error { return d.add(ctx, col.Kind, e) })
-		if !found && slices.Contains([]string{"services", "routes", "plugins"}, col.Kind) {
-			err = fmt.Errorf("GET %s: %w", d.root+col.Path, errNotFound)
-		}
-		if err != nil {
+		if err := d.addCollection(ctx, col); err != nil {
 			return from, err
 		}
 		if n := len(d.entities[col.Kind]); n%progressInterval > 0 {
@@ -86,13 +85,33 @@ func readKong(ctx context.Context, o Options, collections []collection) (from so
 		document[kind] = list
 	}
 	from.configuration = node.Configuration
-	from.warnings = append(d.notCopiedWarnings(ctx, workspace), d.conditions.warnings...)
+	from.warnings = slices.Concat(d.warnings, d.notCopiedWarnings(ctx, workspace), d.conditions.warnings)
 	text, err := json.MarshalIndent(document, "", " ")
 	if err != nil {
 		return from, err
 	}
 	err = from.add(text, nil)
 	return from, err
+}
+
+func (d *kongDump) addCollection(ctx context.Context, col collection) error {
+	path := d.root + col.Path
+	isDefinition := entity.DefinesPlugins(col.Kind)
+	if isDefinition {
+		path = col.Path // definitions belong to no workspace
+	}
+
+	found, err := d.list(ctx, path, func(e object) error { return d.add(ctx, col.Kind, e) })
+	if !found && slices.Contains([]string{"services", "routes", "plugins"}, col.Kind) {
+		return fmt.Errorf("GET %s: %w", path, errNotFound)
+	}
+
+	// A workspace's token may not read definitions. A config that needs one is then refused, so nothing is lost silently.
+	if isDefinition && errors.Is(err, errForbidden) {
+		d.warnings = append(d.warnings, "not copied: "+err.Error())
+		return nil
+	}
+	return err
 }
 
 // add appends an entity to the document. It also fetches the children that Kong lists only under that

@@ -35,14 +35,16 @@ func newLuaUsage(allowed string) *luaUsage {
 	return u
 }
 
-func (u *luaUsage) add(plugin string, o schema.Object, chunks []problems.LuaChunk) {
+// add notes what a plugin config needs. A plugin that the configuration defines needs no files.
+func (u *luaUsage) add(plugins *pluginset.Set, o schema.Object) {
 	if o["enabled"] == false {
 		return // its code does not run
 	}
-	if !pluginset.IsReserved(plugin) {
+	plugin := schema.GetString(o, "name")
+	if !pluginset.IsReserved(plugin) && plugins.Defined().Get(plugin) == nil {
 		u.plugins[plugin] = true
 	}
-	for _, chunk := range chunks {
+	for _, chunk := range problems.LuaChunks(plugins, o) {
 		required, _ := lua.SourceDependencies(plugin, chunk.Code) // validation reports syntax errors
 		for _, d := range required {
 			u.modules[d.Module] = fmt.Sprintf("plugin %q", plugin)

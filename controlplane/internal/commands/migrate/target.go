@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/diagnosis/problems"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/process/settings"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -103,31 +104,39 @@ func (t *Target) apply(ctx context.Context, r request, document io.Reader) (resu
 	ignoresV1 := isOld && t.Settings.String("router_flavor") != string(entity.Traditional)
 	v1 := v1Routes{servicePaths: map[string]string{}}
 
-	m := declarative.Migration{DryRun: r.DryRun, Replace: r.Replace, Keep: func(kind string, o schema.Object) bool {
+	var plugins *pluginset.Set
+	kinds := t.Kinds
+	m := declarative.Migration{DryRun: r.DryRun, Replace: r.Replace}
+	m.Defined = func(p *pluginset.Set, k *entity.Kinds) {
+		plugins = p
+		kinds = k
+	}
+	m.Keep = func(kind string, o schema.Object) bool {
 		name, _ := o["name"].(string)
-		if kind == "plugins" && slices.Contains(r.SkipPlugins, name) {
+		namesPlugin := kind == "plugins" || entity.DefinesPlugins(kind)
+		if namesPlugin && slices.Contains(r.SkipPlugins, name) {
 			skipped[name]++
 			return false
 		}
 
 		if r.FromTables || isOld {
-			stale.clean(t.Kinds.ByKind(kind).Schema, o)
+			stale.clean(kinds.ByKind(kind).Schema, o)
 		}
 		if ignoresV1 {
 			v1.add(kind, o)
 		}
 		if kind == "plugins" {
 			hasKeysets = hasKeysets || name == "jwt-signer"
-			used.add(name, o, t.Problems.LuaChunks(o))
+			used.add(plugins, o)
 			adapted.adaptDeclared(o)
 		}
 
 		names.add(kind, o)
-		out.Verified = append(out.Verified, newlyVerified(t.Kinds.ByKind(kind).Schema, o)...)
+		out.Verified = append(out.Verified, newlyVerified(kinds.ByKind(kind).Schema, o)...)
 		encrypted = append(encrypted, keyringErrors(kind, o)...)
 		out.Counts[kind]++
 		return true
-	}}
+	}
 
 	var change problems.Change
 	if r.DryRun {

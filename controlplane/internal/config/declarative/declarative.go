@@ -60,6 +60,8 @@ type Service struct {
 	codec *spool.Codec
 	// keep is Migration.Keep; nil outside a migration.
 	keep func(kind string, entity schema.Object) bool
+	// defined is Migration.Defined.
+	defined func(*pluginset.Set, *entity.Kinds)
 	// ignoredInfo is nil except in the result of Whole.
 	ignoredInfo func(problems any)
 }

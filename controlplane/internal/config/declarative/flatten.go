@@ -143,6 +143,9 @@ func (f *flattener) addLists(top schema.Object) error {
 	if err := f.addDefinitions(top); err != nil {
 		return err
 	}
+	if f.s.defined != nil {
+		f.s.defined(f.s.o.Plugins, f.s.o.Kinds)
+	}
 
 	for _, def := range f.s.kinds {
 		items := top[def.Kind()]

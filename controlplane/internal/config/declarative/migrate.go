@@ -5,6 +5,8 @@ import (
 	"io"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/bulk"
+	"github.com/sluice-gateway/sluice/shared/entity"
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -16,6 +18,9 @@ type Migration struct {
 	Replace bool
 	// Keep is called for every entity, without its children. Returning false omits the entity.
 	Keep func(kind string, entity schema.Object) bool
+	// Defined, unless it is nil, receives the plugins and kinds with which the document is read, including the plugins
+	// that it defines. It is called after Keep has seen the definitions, and before any other entity.
+	Defined func(*pluginset.Set, *entity.Kinds)
 }
 
 // Migrate is Merge for a trusted caller that needs a complete report: its *Error lists every
@@ -26,6 +31,7 @@ func (s *Service) Migrate(ctx context.Context, document io.Reader, m Migration) 
 	}
 	filtered := *s
 	filtered.keep = m.Keep
+	filtered.defined = m.Defined
 	o := declareOptions{merge: !s.o.DBLess && !m.Replace}
 	_, err = filtered.parseAndDeclare(ctx, document, o, func(d bulk.Declaration) (err error) {
 		if !m.DryRun {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/process/settings"
 	"github.com/sluice-gateway/sluice/shared/runtimes/lua"
 	"github.com/sluice-gateway/sluice/shared/runtimes/luaplugin"
@@ -35,14 +36,14 @@ var moduleName = regexp.MustCompile(`^[\w./-]{1,100}$`)
 type LuaChunk struct{ Field, Code string }
 
 // LuaChunks returns the code in a plugin entity, which need not be valid.
-func (c *Checker) LuaChunks(plugin schema.Object) (chunks []LuaChunk) {
+func LuaChunks(plugins *pluginset.Set, plugin schema.Object) (chunks []LuaChunk) {
 	config, _ := plugin["config"].(schema.Object)
 	custom, _ := config["custom_fields_by_lua"].(schema.Object)
 	for _, name := range slices.Sorted(maps.Keys(custom)) {
 		code, _ := custom[name].(string)
 		chunks = append(chunks, LuaChunk{"config.custom_fields_by_lua." + name, code})
 	}
-	lists := c.o.Plugins.Declared(text(plugin, "name")).LuaFields
+	lists := plugins.Declared(text(plugin, "name")).LuaFields
 	if slices.Contains(lists, "*") {
 		lists = slices.Sorted(maps.Keys(config))
 	}
@@ -61,7 +62,7 @@ func (c *Checker) inspectLua(s *summary, plugin schema.Object) {
 	}
 
 	limit := len(s.findings) + maxLuaFindings
-	for _, chunk := range c.LuaChunks(plugin) {
+	for _, chunk := range LuaChunks(c.o.Plugins, plugin) {
 		required, _ := lua.SourceDependencies(chunk.Field, chunk.Code) // validation reports syntax errors
 		for _, d := range required {
 			if len(s.findings) == limit {

@@ -33,9 +33,10 @@ const (
 	disposableTables = `schema_meta schema_migrations workspaces tags cluster_events clustering_* locks parameters ttls sessions session_metadatas
 		oauth2_authorization_codes *_metrics ws_migrations_backup rl_counters vitals_* audit_* license* workspace_entit* oic_issuers oic_jwks
 		login_attempts basicauth_brute_force_locks consumer_reset_secrets keyring_* rbac_role* rbac_user_* group_rbac_roles`
-	// enterpriseTables are the tables of Kong Enterprise for features that Sluice lacks, or keeps in another form.
-	enterpriseTables = `admins rbac_users groups developers applications event_hooks custom_plugins vaults vault_auth_vaults
-		keyauth_enc_credentials header_cert_auth_credentials konnect_applications ace_*`
+	// enterpriseTables are the tables of Kong Enterprise for features that Sluice lacks or keeps in another form,
+	// and those whose layout is not public.
+	enterpriseTables = `admins rbac_users groups developers applications event_hooks custom_plugins cloned_plugins vaults
+		vault_auth_vaults keyauth_enc_credentials header_cert_auth_credentials konnect_applications ace_*`
 	// ownKinds have no table in Kong.
 	ownKinds = "listeners route_backends route_mirrors target_marks workspace_names oic_records"
 
