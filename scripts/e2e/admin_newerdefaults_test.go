@@ -13,6 +13,7 @@ func TestNewerKongDefaultsAreNotStored(t *testing.T) {
 _format_version: "3.0"
 partials: []
 custom_plugins: []
+ai_models: []
 services:
 - {name: s, host: u, tls_sans: {dnsnames: [], uris: []}}
 upstreams:
@@ -32,7 +33,7 @@ plugins:
 			t.Errorf("%s is in\n%s", field, dumps)
 		}
 	}
-	c.expectBadRequest("POST", "/config", `{"_format_version":"3.0","custom_plugins":[{}]}`, "not supported by Sluice")
+	c.expectBadRequest("POST", "/config", `{"_format_version":"3.0","ai_models":[{}]}`, "not supported by Sluice")
 
 	const jwk = `{"kid":"k","kty":"OKP","crv":"Ed25519","x":"AAAA","x5t":"abc"}`
 	c.expectBadRequest("POST", "/keys", object{"kid": "k", "jwk": jwk, "x5t": "other"}, "x5t")

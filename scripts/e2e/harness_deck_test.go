@@ -97,6 +97,7 @@ func (d *deck) dump() string {
 	path := filepath.Join(d.t.TempDir(), "dump.yaml")
 	if err := file.KongStateToFile(d.current(), file.WriteConfig{
 		Filename: path, FileFormat: file.YAML, KongVersion: "3.9.3", SelectTags: d.config.SelectorTags,
+		IncludePluginDefinitions: d.config.IncludePluginDefinitions,
 	}); err != nil {
 		d.t.Fatalf("write the dump: %v", err)
 	}

@@ -150,6 +150,7 @@ func TestKongDatabaseThatCannotBeCopied(t *testing.T) {
 	for _, c := range []struct{ sql, want, remedy string }{
 		{"INSERT INTO plugins (name, config) VALUES ('home-made', '{}')", `"home-made"`, "--skip-plugins home-made"},
 		{enterpriseTables, "table admins", "--skip-tables admins"},
+		{"CREATE TABLE rbac_role_endpoints (n int); CREATE TABLE cloned_plugins AS SELECT 1 AS n", "table cloned_plugins", "--skip-tables cloned_plugins"},
 		{"UPDATE basicauth_credentials SET password = '$ke$1$-id-secret'", "000000000032]: password: encrypted by Kong's keyring", ""},
 		{`INSERT INTO plugins (name, config) VALUES ('session', '{"secret": "$ke$1$-id-secret"}')`, "config.secret: encrypted", ""},
 		{`UPDATE plugins SET config = config || '{"only_from": []}'`, `000000000021] "key-auth"`, ""},
