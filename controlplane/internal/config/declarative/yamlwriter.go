@@ -159,27 +159,29 @@ func isUnprintable(r rune) bool {
 	return isControl || r == 0x2028 || r == 0x2029 || r == 0xfeff || r == 0xfffe || r == 0xffff
 }
 
-// fitsBlock reports whether a text has a line break, and is read back unchanged from a block, which has no escapes.
+// fitsBlock reports whether a text has a line break, and can be written as a block, which has no escapes.
 func fitsBlock(s string) bool {
 	needsEscape := func(r rune) bool { return isUnprintable(r) && r != '\n' && r != '\t' }
-	if !strings.Contains(s, "\n") || strings.ContainsFunc(s, needsEscape) || strings.Contains(s, templateStart) {
+	if strings.ContainsFunc(s, needsEscape) || strings.Contains(s, templateStart) {
 		return false
 	}
-
-	// The first line sets a block's indentation, and blank lines at its end are dropped.
-	lines := strings.Split(strings.TrimSuffix(s, "\n"), "\n")
-	startsAtMargin := strings.TrimLeft(s, " \t\n") == s
-	return startsAtMargin && strings.TrimSpace(lines[len(lines)-1]) != ""
+	return strings.Contains(s, "\n") && strings.TrimSpace(s) != ""
 }
 
-// writeBlock writes a text that fitsBlock after a colon or dash.
+// writeBlock writes a text that fitsBlock after a colon or dash, two columns deeper than that entry.
 func (w *yamlWriter) writeBlock(s string, indent int) {
-	s, endsLine := strings.CutSuffix(s, "\n")
-	if endsLine {
-		w.b = append(w.b, " |\n"...)
-	} else {
-		w.b = append(w.b, " |-\n"...)
+	w.b = append(w.b, " |"...)
+	if strings.TrimLeft(s, " \t\n") != s {
+		w.b = append(w.b, '2') // otherwise the first line sets the indentation
 	}
+
+	s, endsLine := strings.CutSuffix(s, "\n")
+	if !endsLine {
+		w.b = append(w.b, '-')
+	} else if strings.HasSuffix(s, "\n") {
+		w.b = append(w.b, '+') // keeps the empty lines at the end
+	}
+	w.b = append(w.b, '\n')
 
 	for line := range strings.SplitSeq(s, "\n") {
 		if line != "" {
