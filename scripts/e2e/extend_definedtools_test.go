@@ -124,6 +124,10 @@ func TestWatchedFileDefinesPlugins(t *testing.T) {
 	saveText(t, file, strings.NewReplacer(`\"file `, `\"edited `, "minute: 100", "day: 100000").Replace(text))
 	awaitEqual(t, "the edited handler runs", true, hasStamp("edited 1.10"))
 
+	folder := filepath.Join(t.TempDir(), "stamp")
+	saveStampFolder(t, folder)
+	g.expect("plugin push "+folder, 1, "--print")
+
 	saveText(t, file, watchedDocument("/plain"))
 	g.await("/plain", 200)
 	g.admin.must("GET", "/schemas/plugins/stamp", nil, 404)

@@ -37,6 +37,7 @@ func TestPluginPush(t *testing.T) {
 	expectAllWords(t, string(c.get("/custom-plugins/stamp").body), `"tags":["team"]`)
 
 	expectAllWords(t, c.cli().mustFail("plugin", "push", "--name", "acl", rock), `name "acl"`, "--name")
+	expectAllWords(t, c.cli().mustFail("plugin", "push", "--name", "a b", rock), `name "a b"`, "--name")
 	saveText(t, handler, "\nerror('no')")
 	expectAllWords(t, c.cli().mustFail("plugin", "push", rock), handler+":2: no")
 	expectStamp(t, c.nodes[0], "v2 plain")

@@ -65,7 +65,7 @@ func (p PluginPush) Run(ctx context.Context) error {
 	var stored schema.Object
 	err = p.Client.Call(ctx, http.MethodGet, path, nil, &stored)
 	switch {
-	case hasStatus(err, http.StatusNotFound):
+	case hasStatus(err, http.StatusNotFound, http.StatusBadRequest): // the POST explains an invalid name
 		method = http.MethodPost
 		path = customPluginsPath
 	case err != nil:
@@ -104,6 +104,9 @@ func (p PluginPush) Watch(ctx context.Context, report func(error)) {
 func explainRefusedPlugin(folder pluginFolder, name string, err error) error {
 	if hasStatus(err, http.StatusNotFound) {
 		return errors.New("the server has no " + customPluginsPath + ": check --admin-url and the gateway's version")
+	}
+	if hasStatus(err, http.StatusMethodNotAllowed) {
+		return fmt.Errorf("%w; add the output of --print to the gateway's declarative files", err)
 	}
 
 	var body struct{ Fields map[string]string }

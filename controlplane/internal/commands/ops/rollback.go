@@ -188,7 +188,8 @@ func (a Apply) commitRollback(ctx context.Context, p *rollbackPlan) error {
 
 	request := map[string]any{"head": p.Head, "alone": p.Alone, "skip_consumers": p.SkipConsumers, "include_consumers": p.IncludeConsumers}
 	stop := a.showProgress("Rolling back and waiting for the data planes", false)
-	header, err := a.Client.Send(ctx, http.MethodPost, a.Client.InWorkspace(fmt.Sprintf("/history/%d/restore", p.Revision)), waitHeader(a.WaitTimeout), request, nil)
+	path := a.Client.InWorkspace(fmt.Sprintf("/history/%d/restore", p.Revision))
+	header, err := a.Client.Send(ctx, http.MethodPost, path, waitHeader(a.WaitTimeout), request, nil)
 	stop()
 	if hasStatus(err, http.StatusConflict) {
 		return fmt.Errorf("%w; nothing was rolled back", err)
