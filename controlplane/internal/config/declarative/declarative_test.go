@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/declarative"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/definitions"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store/bolt"
 	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins"
@@ -40,17 +41,22 @@ func newFixtureWithFilters(t testing.TB, filters entity.FilterRules) *fixture {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = st.Close() })
+	defining, err := definitions.NewStore(st, plugins.Bundled().Set, plugins.Bundled().LoadUploaded)
+	if err != nil {
+		t.Fatal(err)
+	}
 	kinds := entity.NewKinds(entity.Options{
-		Plugins:      plugins.Bundled().Schema,
+		Plugins:      defining.Plugins.Schema,
 		PartialSlots: plugins.Bundled().PartialSlots(),
 		Extra:        plugins.Bundled().Entities(),
 		Filters:      filters,
 	})
-	c, err := catalog.New(t.Context(), catalog.Options{Plugins: plugins.Bundled().Set, Store: st, Kinds: kinds})
+	defining.Kinds = kinds
+	c, err := catalog.New(t.Context(), catalog.Options{Plugins: defining.Plugins, Store: defining, Kinds: kinds})
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &fixture{Service: declarative.New(declarative.Options{Plugins: plugins.Bundled().Set, Catalog: c, Kinds: kinds}), store: st, c: c, kinds: kinds}
+	w := &fixture{Service: declarative.New(declarative.Options{Plugins: defining.Plugins, Catalog: c, Kinds: kinds}), store: st, c: c, kinds: kinds}
 	w.t, _ = t.(*testing.T)
 	return w
 }

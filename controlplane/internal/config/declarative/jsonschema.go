@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/dialect"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -31,6 +32,7 @@ func (s *Service) WriteJSONSchema(w io.Writer, d *dialect.Dialect) error {
 	root["title"] = "Sluice declarative file"
 	root["type"] = "object"
 	root["definitions"] = definitions
+	s.allowDefinedNames(root, definitions)
 
 	text, err := schema.EncodeJSON(root)
 	if err != nil {
@@ -43,6 +45,30 @@ func (s *Service) WriteJSONSchema(w io.Writer, d *dialect.Dialect) error {
 
 	_, err = indented.WriteTo(w)
 	return err
+}
+
+// allowDefinedNames lets the configs in a file with a list of definitions have any name. In other files, an unknown name
+// is still a mistake. Draft 7 cannot see the root from below, so a second walk through the nested lists checks those.
+func (s *Service) allowDefinedNames(root, definitions schema.Object) {
+	const walk = "installed_plugins"
+	properties, _ := schema.Get(definitions, "plugins.properties").(schema.Object)
+	installed, _ := properties["name"].(schema.Object)
+	properties["name"] = described(schema.Object{"anyOf": []any{installed, schema.Object{"type": "string"}}}, schema.GetString(installed, "description"))
+
+	lists := schema.Object{"plugins": schema.Object{"items": schema.Object{"properties": schema.Object{"name": installed}}}}
+	for _, f := range s.names["plugins"].Schema.Fields {
+		if f.Type == schema.Foreign {
+			lists[f.Reference] = schema.Object{"items": definitionOf(walk)}
+		}
+	}
+	definitions[walk] = schema.Object{"properties": lists}
+
+	var hasDefinitions []any
+	for _, kind := range entity.DefinitionKinds {
+		hasDefinitions = append(hasDefinitions, schema.Object{"required": []any{kind}})
+	}
+	root["if"] = schema.Object{"anyOf": hasDefinitions}
+	root["else"] = definitionOf(walk)
 }
 
 func (s *Service) topLevelProperties() schema.Object {

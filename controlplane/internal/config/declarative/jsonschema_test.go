@@ -141,6 +141,8 @@ func TestJSONSchemaAgreesWithLoaderOnForms(t *testing.T) {
 		"plugins: [{name: rate-limiting, config: {minute: 1, redis_host: h, redis: []}}]": true,
 		"plugins: [{name: rate-limiting, config: {minuet: 1}}]":                           false,
 		"plugins: [{name: key-atuh}]":                                                     false,
+		"services: [{host: h, routes: [{paths: [/a], plugins: [{name: key-atuh}]}]}]":     false,
+		"cloned_plugins: [{name: second, ref: key-auth}]\nplugins: [{name: second}]":      true,
 		"plugins: [{config: {}}]":                                                         false,
 		"plugins: [{name: key-auth, consumer: u}]\nconsumers: [{username: u}]":            false,
 		"vaults: [{name: env, prefix: mine, config: {prefx: A}}]":                         false,
