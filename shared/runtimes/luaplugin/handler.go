@@ -2,6 +2,7 @@ package luaplugin
 
 import (
 	"encoding/json"
+	"fmt"
 	"math"
 	"slices"
 
@@ -62,11 +63,46 @@ func (h handlerModule) plugin(s *schema.Schema, source string, newHandler handle
 
 	p := &pdk.Plugin{Name: s.Name, Version: h.version, Priority: h.priority, Role: h.role, Schema: s}
 	p.Build = func(env pdk.Env, config json.RawMessage) (pdk.Phases, error) {
+		config, err := withDefaults(s, config)
+		if err != nil {
+			return pdk.Phases{}, err
+		}
+
 		built, err := buildPhases(env, h.phases, config, newHandler)
 		built.SkipsCacheHits = skipsCacheHits
 		return built, err
 	}
 	return p
+}
+
+// withDefaults gives a config the defaults of the fields that its schema has gained since it was stored, as the Admin API does.
+func withDefaults(s *schema.Schema, config json.RawMessage) (json.RawMessage, error) {
+	o, err := schema.DecodeObject(config)
+	if err != nil {
+		return nil, fmt.Errorf("decode config: %w", err)
+	}
+	fillAbsent(o, s.Read(schema.Object{"config": schema.Clone(o)})["config"])
+	return schema.EncodeJSON(o)
+}
+
+// fillAbsent copies the members that stored lacks from shown, at any depth.
+func fillAbsent(stored, shown any) {
+	switch stored := stored.(type) {
+	case schema.Object:
+		members, _ := shown.(schema.Object)
+		for name, value := range members {
+			if stored[name] == nil {
+				stored[name] = value
+			} else {
+				fillAbsent(stored[name], value)
+			}
+		}
+	case []any:
+		elements, _ := shown.([]any)
+		for i := range min(len(stored), len(elements)) {
+			fillAbsent(stored[i], elements[i])
+		}
+	}
 }
 
 func buildPhases(env pdk.Env, phases []ops.Phase, config []byte, newHandler handlerFactory) (p pdk.Phases, err error) {

@@ -99,6 +99,9 @@ func (u *uploadLoader) read(field, source string, use func(l *glua.LState, modul
 	if !strings.HasPrefix(message, file) {
 		message = file + ": " + message
 	}
+	if slices.ContainsFunc(harmlessGlobals, func(name string) bool { return strings.Contains(message, "global '"+name+"'") }) {
+		message += "; the sandbox lacks it unless untrusted_lua_sandbox_environment lists it"
+	}
 	if errors.Is(err, lua.ErrTime) {
 		return fmt.Errorf("%s: %w", file, err)
 	}

@@ -75,6 +75,7 @@ func TestUploadedErrorsNameTheLine(t *testing.T) {
 		{"\nrequire 'resty.http'", emptySchema, "handler.lua:2: require 'resty.http' not allowed"},
 		{"local H = {PRIORITY = 1}\nfunction H:init_worker() end\nreturn H", emptySchema, "handler.lua:2: init_worker"},
 		{"return {}", emptySchema, "PRIORITY"},
+		{"return setmetatable({}, {})", emptySchema, "untrusted_lua_sandbox_environment"},
 		{emptyHandler, "\r\nreturn nil + 1", "schema.lua:2:"},
 		{emptyHandler, `return {fields = {{config = {type = "strin"}}}}`, "schema.lua"},
 	} {
