@@ -176,6 +176,15 @@ func TestAClientCannotStandInForAClaim(t *testing.T) {
 	}
 }
 
+func TestAClaimCannotBeADotSegment(t *testing.T) {
+	t.Parallel()
+	g := newClaimsGateway(t)
+	g.serveWith(`"name":"request-transformer","config":{"replace":{"uri":"/users/$(access_token.claims.sub)/orders"}}`)
+	for sub, want := range map[string]string{".": "400", "..": "400", "a.b": `/users/a.b/orders?user=forged ["forged" "forged"]`} {
+		g.expect(sub, jwtOf("secret", fmt.Sprintf(`"sub":%q`, sub)), want)
+	}
+}
+
 func TestAClaimsHeaderIsDroppedWhereItsConfigDoesNotRun(t *testing.T) {
 	t.Parallel()
 	g := newClaimsGateway(t)

@@ -1,9 +1,12 @@
 package requesttransformer
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sluice-gateway/sluice/shared/pdk"
+	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
 // A backend trusts a value that comes from a claim, so the client's own must not get through in its place.
@@ -24,6 +27,25 @@ func (p *plugin) removeForgeries() {
 	p.headers.remove = append(p.headers.remove, namesFromClaims(p.headers.add)...)
 	p.query.remove = append(p.query.remove, namesFromClaims(p.query.add, p.query.append)...)
 	p.body.remove = append(p.body.remove, namesFromClaims(p.body.add, p.body.append)...)
+}
+
+// refuseRenames rejects a rename that would put a client's value in the place of a claim.
+func (p *plugin) refuseRenames(renames stepConfig) error {
+	for _, part := range []struct {
+		name    string
+		edits   *edits
+		renames []string
+	}{{"headers", &p.headers, renames.Headers}, {"querystring", &p.query, renames.Querystring}, {"body", &p.body, renames.Body}} {
+		fromClaims := namesFromClaims(part.edits.add, part.edits.append)
+		for _, rename := range part.renames {
+			_, to, _ := strings.Cut(rename, ":")
+			to = strings.TrimSpace(to)
+			if slices.ContainsFunc(fromClaims, func(name string) bool { return pdk.SameHeaderName(name, to) }) {
+				return schema.Violate("config.rename."+part.name, fmt.Sprintf("%q would let a client set a value that comes from a claim", rename))
+			}
+		}
+	}
+	return nil
 }
 
 // vouchedHeaders returns pdk.Phases.Vouches.

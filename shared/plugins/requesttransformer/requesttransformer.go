@@ -104,6 +104,9 @@ func build(env pdk.Env, c config) (pdk.Phases, error) {
 		return pdk.Phases{}, err
 	}
 
+	if err := p.refuseRenames(c.Rename); err != nil {
+		return pdk.Phases{}, err
+	}
 	p.removeForgeries()
 	p.masks = newBodyMasks(&p.body)
 	p.document, err = newDocumentRules(&c, &p.body)

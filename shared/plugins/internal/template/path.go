@@ -51,7 +51,8 @@ func (t *Path) Apply(s *Scope) error {
 	}
 
 	path, query := t.expand(s)
-	if urlpath.Climbs(t.outline, path) {
+	skipsClaim := len(t.template.claims) > 0 && strings.Contains(path+"/", "/./") // "/users/./orders" could be anyone's
+	if skipsClaim || urlpath.Climbs(t.outline, path) {
 		return x.WithReason("the rewritten path has a dot segment").Exit(http.StatusBadRequest, "Invalid path")
 	}
 
