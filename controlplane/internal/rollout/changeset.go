@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog"
+	"github.com/sluice-gateway/sluice/controlplane/internal/config/definitions"
 	"github.com/sluice-gateway/sluice/controlplane/internal/fleet/snapshot"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
 )
@@ -27,10 +28,11 @@ type changeSet struct {
 	// referenced has the entities that they reference.
 	unique     map[store.Index]bool
 	referenced map[catalog.Ref]bool
+	plugins    definitions.Reach
 }
 
 func newChangeSet(id string, c *catalog.Catalog, changes []store.Change) (*changeSet, error) {
-	s := &changeSet{id, c, changes, map[snapshot.Key][]byte{}, map[store.Index]bool{}, map[catalog.Ref]bool{}}
+	s := &changeSet{id, c, changes, map[snapshot.Key][]byte{}, map[store.Index]bool{}, map[catalog.Ref]bool{}, definitions.ReachOf(changes...)}
 	for _, change := range changes {
 		s.bodies[snapshot.Key{Kind: change.Kind, ID: change.ID}] = change.Body
 		constraints, err := c.Constraints(change.Kind, change.Body)
@@ -73,6 +75,10 @@ func (s *changeSet) describeConflict(w *store.Change, c *catalog.Constraints) st
 		return "deletes it"
 	case w.Op == store.Delete && s.referenced[catalog.Ref{Kind: w.Kind, ID: w.ID}]:
 		return "refers to it"
+	}
+
+	if name := s.plugins.Conflict(definitions.ReachOf(*w)); name != "" {
+		return "defines or configures the plugin " + name
 	}
 
 	for _, value := range c.Unique {

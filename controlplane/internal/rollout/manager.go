@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/gate"
 	"github.com/sluice-gateway/sluice/controlplane/internal/rollout/impact"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
 
@@ -91,7 +92,10 @@ func (q *Request) Validate() error {
 func (m *Manager) Start(ctx context.Context, q *Request) (*Rollout, store.Position, error) {
 	changes := q.Change.Changes()
 	for i := range changes {
-		changes[i].Before = nil // the store already has the old version
+		// The store already has the old version. Only definitions.ReachOf needs it.
+		if !entity.DefinesPlugins(changes[i].Kind) {
+			changes[i].Before = nil
+		}
 	}
 
 	r := &Rollout{
