@@ -93,6 +93,25 @@ func TestClonesHaveTheirOwnCounters(t *testing.T) {
 	}
 }
 
+func TestTwoLimitsShowTheLowerQuota(t *testing.T) {
+	t.Parallel()
+	for _, clone := range []string{"a-later-limit", "z-earlier-limit"} {
+		c := newCluster(t, 1)
+		c.addService("api", newEcho(t, "api").URL, "/api")
+		addClone(c, clone, "rate-limiting", nil)
+		c.addRoutePlugin("api", clone, object{"year": 1000})
+		c.addRoutePlugin("api", "rate-limiting", object{"year": 2})
+
+		for _, want := range []string{"200 2 1 1", "200 2 0 0", "429 2 0 0"} {
+			r := c.nodes[0].try("GET", "/api", nil)
+			got := fmt.Sprint(r.status, " ", r.header.Get("RateLimit-Limit"), " ", r.header.Get("RateLimit-Remaining"), " ", r.header.Get("X-RateLimit-Remaining-Year"))
+			if got != want {
+				t.Errorf("beside %s: got the status, limit and remaining quotas %s, want %s", clone, got, want)
+			}
+		}
+	}
+}
+
 func TestClonedLoginHasItsOriginalsCredentials(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
@@ -127,6 +146,6 @@ func TestReviewKnowsCloneOfItsChange(t *testing.T) {
 		operation("POST", "/cloned-plugins", object{"name": "second-acl", "ref": "acl"}),
 		operation("POST", "/routes/api/plugins", object{"name": "second-acl", "config": object{"allow": []string{"partners"}}}),
 	}}, 200)
-	expectAllWords(t, fmt.Sprint(review.field("changes")), "partners")
+	expectAllWords(t, fmt.Sprint(review.field("entities")), "partners")
 	expectAllWords(t, fmt.Sprint(review.field("lockout", "refused")), "alice", "not_allowed")
 }

@@ -20,6 +20,8 @@ type Settler struct {
 	store   Store
 	counted *statusSet // nil if every status uses quota
 	slot    int
+	// headerSlot is that of HeaderHost, or -1.
+	headerSlot int
 	// A log-only config may set headers only in its header filter, where the proxy takes them back.
 	hideHeaders, logOnly bool
 	// onFinalStatus is the method value of settle, which would otherwise be allocated for each request.
@@ -30,7 +32,32 @@ type Settler struct {
 func NewSettler(env pdk.Env, store Store, counted Statuses, hideHeaders bool) *Settler {
 	s := &Settler{store: store, counted: counted.compile(), slot: env.Slot(), hideHeaders: hideHeaders, logOnly: env.LogOnly()}
 	s.onFinalStatus = s.settle
+
+	s.headerSlot = -1
+	if h, ok := env.(HeaderHost); ok && !s.logOnly {
+		s.headerSlot = h.LimitHeaderSlot()
+	}
 	return s
+}
+
+// HeaderHost is the additional interface of a pdk.Env on which several limiters can run for one request.
+type HeaderHost interface {
+	// LimitHeaderSlot returns a slot that all limiters share. It holds the first one that has set the response's headers.
+	LimitHeaderSlot() int
+}
+
+// setHeaders shows the client the lowest quota of all the request's limiters.
+func (s *Settler) setHeaders(x *pdk.Exchange, u *Usage) {
+	if s.headerSlot < 0 {
+		u.SetHeaders(x)
+		return
+	}
+
+	first := x.Slot(s.headerSlot)
+	if *first == nil {
+		*first = s
+	}
+	u.setHeaders(x, *first != any(s))
 }
 
 // NeedsHeaderFilter reports whether the plugin has to run HeaderFilter.
@@ -63,7 +90,7 @@ func (s *Settler) HeaderFilter(x *pdk.Exchange) error {
 		u.showFree(true)
 	}
 	if !s.hideHeaders {
-		u.SetHeaders(x)
+		s.setHeaders(x, u)
 	}
 
 	if s.counted == nil {
@@ -89,7 +116,7 @@ func (s *Settler) settle(x *pdk.Exchange) {
 	}
 	if free != u.shownFree && !s.hideHeaders && !s.logOnly {
 		u.showFree(free)
-		u.SetHeaders(x)
+		s.setHeaders(x, u)
 	}
 }
 

@@ -144,8 +144,19 @@ func (u *Usage) Reset(w *Window) int64 {
 
 // SetHeaders sets the response headers for the result of Take. The RateLimit-* headers describe the
 // window with the least remaining quota; on a tie, the one that resets last.
-func (u *Usage) SetHeaders(x *pdk.Exchange) {
+func (u *Usage) SetHeaders(x *pdk.Exchange) { u.setHeaders(x, false) }
+
+// setHeaders is SetHeaders. With afterOther, another limiter has set the headers, and they stay where its quota is lower.
+func (u *Usage) setHeaders(x *pdk.Exchange, afterOther bool) {
 	h := &x.Response.Header
+	showsLess := func(name string, left float64) bool {
+		if !afterOther || u.Denied {
+			return false
+		}
+		shown, err := strconv.ParseFloat(h.Get(name), 64)
+		return err == nil && shown <= left
+	}
+
 	least := math.Inf(1)
 	reset := int64(0)
 	var limit, remaining string
@@ -153,8 +164,10 @@ func (u *Usage) SetHeaders(x *pdk.Exchange) {
 		w := &u.Windows[i]
 		left := max(0, w.Max-math.Round(w.Used()))
 		text := Decimal(x, left)
-		h.Set(w.LimitHeader, w.Text)
-		h.Set(w.RemainingHeader, text)
+		if !showsLess(w.RemainingHeader, left) {
+			h.Set(w.LimitHeader, w.Text)
+			h.Set(w.RemainingHeader, text)
+		}
 
 		seconds := u.Reset(w)
 		winsTie := left == least && seconds >= reset
@@ -164,6 +177,10 @@ func (u *Usage) SetHeaders(x *pdk.Exchange) {
 			limit = w.Text
 			remaining = text
 		}
+	}
+
+	if showsLess("RateLimit-Remaining", least) {
+		return
 	}
 
 	h.Set("RateLimit-Limit", limit)

@@ -11,9 +11,10 @@ import (
 )
 
 var (
-	_ counter.Host      = (*Env)(nil)
-	_ counter.LeaseHost = (*Env)(nil)
-	_ counter.QuotaHost = (*Env)(nil)
+	_ counter.Host       = (*Env)(nil)
+	_ counter.HeaderHost = (*Env)(nil)
+	_ counter.LeaseHost  = (*Env)(nil)
+	_ counter.QuotaHost  = (*Env)(nil)
 )
 
 // SetLimiter implements counter.QuotaHost.

@@ -29,6 +29,13 @@ func (e *Env) Slot() int {
 	return pair.own
 }
 
+// LimitHeaderSlot implements counter.HeaderHost.
+func (e *Env) LimitHeaderSlot() int {
+	e.host.mu.Lock()
+	defer e.host.mu.Unlock()
+	return e.host.slotLocked(slotKey{}) // no plugin has an empty name
+}
+
 func (h *Host) slotLocked(key slotKey) int {
 	slot, ok := h.slots[key]
 	if !ok {
