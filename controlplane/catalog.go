@@ -122,8 +122,11 @@ func (c *ControlPlane) loadPlugins(ctx context.Context) error {
 		ExpressionRegexSize: condition.RegexSize,
 		Extra:               registry.Entities(),
 	})
-	enabled.ExplainMissing(c.kinds)
-	c.skew.Checker = skew.NewChecker(c.kinds, c.registry.Select(enabled.Ordered()))
+
+	withoutFilters := *enabled
+	withoutFilters.Set = c.registry.Select(enabled.Ordered())
+	withoutFilters.ExplainMissing(c.kinds)
+	c.skew.Checker = skew.NewChecker(c.kinds, withoutFilters.Set)
 	defining.Kinds = c.kinds
 	return nil
 }

@@ -134,6 +134,33 @@ func TestUploadedSchemaMustFitConfigs(t *testing.T) {
 	expectStamp(t, c.nodes[0], "v1 both")
 }
 
+// A file or a rollback can edit a schema without having the plugin's configs.
+func TestUploadedSchemaEditKeepsOtherConfigs(t *testing.T) {
+	t.Parallel()
+	c := newStampCluster(t, 1)
+	merging := func(plugin object) object {
+		return object{"_format_version": "3.0", "custom_plugins": []object{plugin}}
+	}
+
+	guard := stampPlugin("v2", `{enforce = {type = "boolean", required = true, default = true}}`)
+	guard["handler"] = `return {PRIORITY = 1, access = function(_, conf) if conf.enforce then kong.response.exit(403) end end}`
+	c.must("POST", "/config?merge=1", merging(guard), 200, waitForAll)
+	c.nodes[0].must("GET", "/api", nil, 403)
+
+	c.must("POST", "/consumers", object{"username": "alice"}, 201)
+	c.must("POST", "/consumers/alice/plugins", object{"name": "stamp", "config": object{"text": "{vault://env/text}"}, "enabled": false}, 201)
+	c.cli().must("rollback", "--yes", "--skip-consumers")
+	expectStamp(t, c.nodes[0], "v1 7")
+
+	for want, plugin := range map[string]object{
+		"would be invalid":            stampPlugin("v3", `{owner = {type = "string", required = true}}`),
+		"no longer referenceable":     {"name": "stamp", "handler": stampHandler("v3"), "schema": strings.Replace(fmt.Sprintf(stampSchema, ""), "true", "false", 1)},
+		"bundled or installed plugin": {"name": "cors", "handler": stampHandler("v3"), "schema": fmt.Sprintf(stampSchema, "")},
+	} {
+		c.expectBadRequest("POST", "/config?merge=1", merging(plugin), want)
+	}
+}
+
 // definingFile defines two plugins after their use. Its text is a number to YAML.
 func definingFile(upstream string) string {
 	return fmt.Sprintf(`_format_version: "3.0"
@@ -208,6 +235,7 @@ func TestUploadedPluginInRollout(t *testing.T) {
 	r := c.startRollout("PATCH", "/custom-plugins/stamp", object{"handler": stampHandler("v2")}, firstRing)
 	staged.awaitResponse("/api", 200, "v2 7")
 	expectStamp(t, stable, "v1 7")
+	c.must("PATCH", "/plugins/mine", object{"tags": []string{"beside"}}, 200)
 	c.must("POST", r+"/abort", nil, 200, waitForAll)
 	staged.awaitResponse("/api", 200, "v1 7")
 
@@ -215,6 +243,16 @@ func TestUploadedPluginInRollout(t *testing.T) {
 	c.must("POST", "/cloned-plugins", object{"name": "second-limit", "ref": "rate-limiting"}, 201)
 	r = c.startRollout("POST", "/routes/api/plugins", object{"name": "second-limit", "config": object{"minute": 500}}, firstRing)
 	c.must("DELETE", "/cloned-plugins/second-limit", nil, 409)
+	c.must("PATCH", "/cloned-plugins/second-limit", object{"ref": "acl"}, 409)
+	c.must("PATCH", "/cloned-plugins/second-limit", object{"priority": 5}, 200)
+	c.must("POST", r+"/abort", nil, 200, waitForAll)
+
+	// A staged definition keeps out the configs and the names that only fit without it.
+	r = c.startRollout("PATCH", "/cloned-plugins/second-limit", object{"ref": "response-transformer"}, firstRing)
+	c.must("POST", "/routes/api/plugins", object{"name": "second-limit", "config": object{"minute": 1}}, 409)
+	c.must("POST", r+"/abort", nil, 200, waitForAll)
+	r = c.startRollout("POST", "/cloned-plugins", object{"name": "staged", "ref": "acl"}, firstRing)
+	c.must("POST", "/custom-plugins", object{"name": "staged", "schema": "return {fields = {}}", "handler": "return {PRIORITY = 1}"}, 409)
 	c.must("POST", r+"/abort", nil, 200, waitForAll)
 
 	// One rollout defines a plugin and uses it.

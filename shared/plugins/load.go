@@ -118,6 +118,10 @@ func (r *Registry) CheckFilesUnchanged() error {
 func (r *Registry) ExplainMissing(kinds *entity.Kinds) {
 	kinds.ByKind("plugins").Schema.SubschemaErrors = lackingErrors()
 	kinds.ByKind("plugins").Schema.SubschemaHint = func(name string) string {
+		if d := r.Defined().Get(name); d != nil {
+			_, err := d.Plugin()
+			return fmt.Sprintf("; its entity of %s does not load: %v", d.Kind, err)
+		}
 		if near := intendedName(name, r.Names()); near != "" {
 			return "; did you mean '" + near + "'?"
 		}

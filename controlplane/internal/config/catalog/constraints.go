@@ -36,10 +36,6 @@ func (c *Catalog) Constraints(kind string, body []byte) (Constraints, error) {
 		out.References = append(out.References, Ref{Kind: model.WorkspaceNames, ID: workspace})
 	}
 
-	if d := c.o.Plugins.Defined().Get(schema.GetString(o, "name")); d != nil && kind == model.Plugins {
-		out.References = append(out.References, Ref{Kind: d.Kind, ID: d.ID})
-	}
-
 	indexes, err := k.Indexes(o)
 	for _, index := range indexes {
 		if index.Exclusive {

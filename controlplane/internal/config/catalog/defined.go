@@ -92,12 +92,9 @@ func (c *Catalog) declaredDefinitions(ctx context.Context, entities bulk.EntityS
 	return sources, nil
 }
 
-// refitConfigs adapts the configs of a custom plugin to its edited schema. They get the defaults of new fields, and lose the
-// removed fields that had their default. A config that is invalid even so stays, and the end of the revision is judged.
+// refitConfigs calls refit for the custom plugin that was just written.
 func (w *entityWrite) refitConfigs() error {
-	name := schema.GetString(w.out, "name")
-	old, wasKnown := w.c.o.Plugins.Schema(name)
-	if !wasKnown || w.stored["schema"] == w.out["schema"] {
+	if w.stored["schema"] == w.out["schema"] {
 		return nil
 	}
 
@@ -105,11 +102,19 @@ func (w *entityWrite) refitConfigs() error {
 	if err != nil {
 		return err
 	}
+	return c.refit(w.tx, w.c.o.Plugins, schema.GetString(w.out, "name"))
+}
+
+// refit adapts the configs of a custom plugin to its edited schema. They get the defaults of new fields, and lose the
+// removed fields that had their default. A config that is invalid even so stays, and the end of the revision is judged.
+func (c *Catalog) refit(tx store.WriteTx, before *pluginset.Set, name string) error {
+	old, wasKnown := before.Schema(name)
 	edited, isKnown := c.o.Plugins.Schema(name)
-	if !isKnown {
+	if !wasKnown || !isKnown || old == edited {
 		return nil
 	}
-	configs, err := definitions.ConfigsNaming(w.tx, map[string]bool{name: true})
+
+	configs, err := definitions.ConfigsNaming(tx, map[string]bool{name: true})
 	if err != nil {
 		return err
 	}
@@ -128,7 +133,7 @@ func (w *entityWrite) refitConfigs() error {
 		}
 
 		o["config"] = valid["config"]
-		if err := k.Put(w.tx, o); err != nil {
+		if err := k.Put(tx, o); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/catalog/reject"
 	"github.com/sluice-gateway/sluice/controlplane/internal/config/definitions"
 	"github.com/sluice-gateway/sluice/controlplane/internal/store"
+	"github.com/sluice-gateway/sluice/shared/entity"
 	"github.com/sluice-gateway/sluice/shared/plugins/pluginset"
 	"github.com/sluice-gateway/sluice/shared/schema"
 )
@@ -59,12 +60,13 @@ func (c *Catalog) Restore(ctx context.Context, summary string, entries func(tx s
 			return err
 		}
 
+		before := c.o.Plugins
 		if c, err = c.definedIn(tx, definitionsAmong(list)...); err != nil {
 			return err
 		}
 
 		c = c.withStoredKinds()
-		r := &restorer{c: c, tx: tx, list: map[*model.Kind][]*restoredEntity{}, leftOut: map[string]int{}}
+		r := &restorer{c: c, before: before, tx: tx, list: map[*model.Kind][]*restoredEntity{}, leftOut: map[string]int{}}
 		if err := r.decodeAll(list); err != nil {
 			return c.maskRestoreError(err, list)
 		}
@@ -90,6 +92,8 @@ type restorer struct {
 	tx   store.WriteTx
 	list map[*model.Kind][]*restoredEntity
 	keys conflict.KeyFinder
+	// before has the plugins as they were defined before the restore.
+	before *pluginset.Set
 	// leftOut counts the entities that stay deleted because their schema is unknown, by kind.
 	leftOut map[string]int
 }
@@ -232,6 +236,9 @@ func (r *restorer) checkReferences(k *model.Kind, e *restoredEntity) error {
 		return err
 	}
 	w := &entityWrite{c: in, tx: r.tx, k: k, out: e.o}
+	if k.Name == entity.KindCustomPlugins { // a rollback leaves out the configs of consumers
+		return r.c.refit(r.tx, r.before, schema.GetString(e.o, "name"))
+	}
 	if k.Name == model.Partials {
 		return w.refreshLinkedPlugins()
 	}

@@ -240,7 +240,8 @@ func (s *Service) parseAndDeclare(ctx context.Context, document io.Reader, o dec
 	if rejected, ok := errors.AsType[*bulk.ReplaceError](err); ok || len(f.errs) > 0 {
 		return nil, f.buildError(rejected, o.flatten)
 	}
-	if v, ok := errors.AsType[*schema.Violation](err); ok {
+	_, isOfEntity := errors.AsType[*store.EntityError](err)
+	if v, ok := errors.AsType[*schema.Violation](err); ok && !isOfEntity {
 		return nil, newError(schema.Object{"_workspace": v.Fields["name"]})
 	}
 	return f, f.locateRefusal(ctx, err)

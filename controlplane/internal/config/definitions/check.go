@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -43,12 +44,17 @@ func (c *check) run(ctx context.Context) error {
 
 	plugins := c.s.Plugins.At(c.after)
 	configSchema := c.s.Kinds.WithPlugins(plugins.Schema).ByKind("plugins").Schema
+	maps.DeleteFunc(changed, func(name string, _ bool) bool { return !c.hasNewSchema(name) })
 	for _, o := range configs {
 		if err := cmp.Or(ctx.Err(), c.checkUse(o, plugins)); err != nil {
 			return err
 		}
-		if name := schema.GetString(o, "name"); changed[name] && c.hasNewSchema(name) {
-			if _, err := Revalidate(configSchema, o); err != nil {
+		if name := schema.GetString(o, "name"); changed[name] {
+			_, err := Revalidate(configSchema, o)
+			if err == nil && countReferences(plugins, o) < countReferences(c.s.Plugins.At(c.before), o) {
+				err = schema.Violate("config", "a field with a vault reference is no longer referenceable")
+			}
+			if err != nil {
 				reason := reject.Mask(err, configSchema, plugins, o)
 				return c.refuse(c.after.Get(name), "schema", fmt.Sprintf("%s would be invalid: %v", describe(o), reason))
 			}
@@ -83,11 +89,7 @@ func (c *check) hasNewSchema(name string) bool {
 	if now == nil || was == nil {
 		return now != nil
 	}
-	return schemaCode(now) != schemaCode(was)
-}
-
-func schemaCode(d *pluginset.Definition) string {
-	return schema.GetString(schema.Peek([]byte(d.Body), "schema"), "schema")
+	return shapeOf([]byte(now.Body)) != shapeOf([]byte(was.Body))
 }
 
 func (c *check) refuse(d *pluginset.Definition, field, reason string) error {
@@ -99,6 +101,17 @@ func (c *check) blame(d *pluginset.Definition, field string, err error) error {
 		return &store.EntityError{Kind: d.Kind, ID: d.ID, Field: field, Err: err}
 	}
 	return err
+}
+
+// countReferences returns how many vault references of a config a node would resolve. It would take the others for the secret itself.
+func countReferences(plugins *pluginset.Set, config schema.Object) (n int) {
+	if s, isKnown := plugins.Schema(schema.GetString(config, "name")); isKnown {
+		s.ReplaceReferences(config, func(reference string) string {
+			n++
+			return reference
+		})
+	}
+	return n
 }
 
 func describe(config schema.Object) string {
