@@ -138,7 +138,7 @@ func (b *Builder) apply(ctx context.Context, u config.Update, rebuilt []config.C
 		n.from = b.empty()
 	}
 	n.holds = n.from.holds.edit()
-	changes := n.define(n.changesToBuild(u, rebuilt))
+	changes := n.changesToBuild(u, rebuilt)
 	u.Changes = n.configureVaults(changes)
 	n.bodies = u.Changes
 

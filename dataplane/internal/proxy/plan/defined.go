@@ -66,12 +66,12 @@ func (n *buildState) schemaOf(kind string) *schema.Schema {
 	return n.b.schemas[kind].def.Schema
 }
 
-// define sets the registry of the build, and appends the configs of the plugins whose definitions change.
-func (n *buildState) define(changes []config.Change) []config.Change {
+// define sets the registry of the build.
+func (n *buildState) define(changes []config.Change) {
 	n.registry = n.old.registry
 	isDefinition := func(c config.Change) bool { return entity.DefinesPlugins(c.Kind) }
 	if n.b.options.Definer == nil || (!n.full && !slices.ContainsFunc(changes, isDefinition)) {
-		return changes
+		return
 	}
 
 	sources := n.from.registry.defined.Sources()
@@ -92,8 +92,15 @@ func (n *buildState) define(changes []config.Change) []config.Change {
 	if defined != before {
 		n.registry = n.b.newRegistry(defined)
 	}
+}
 
-	redefined := n.from.configsOf(defined.ChangedSince(before), changes)
+// withRedefined appends the configs of the plugins whose definitions have changed.
+func (n *buildState) withRedefined(changes []config.Change) []config.Change {
+	if n.registry == n.old.registry {
+		return changes
+	}
+
+	redefined := n.from.configsOf(n.registry.defined.ChangedSince(n.old.registry.defined), changes)
 	n.clearFailures(redefined)
 	return slices.Concat(changes, redefined)
 }

@@ -45,7 +45,7 @@ func (b *Builder) Draft(ctx context.Context, from *Plan, changes []config.Change
 		spaces:  map[string]map[string]string{},
 	}
 	n.b.announcedRoles.Store(b.announcedRoles.Load())
-	n.bodies = n.define(n.changesToBuild(config.Update{Changes: changes}, nil))
+	n.bodies = n.changesToBuild(config.Update{Changes: changes}, nil)
 	if err := n.decode(ctx, n.bodies); err != nil {
 		return nil, err
 	}

@@ -95,14 +95,15 @@ func (e *heldEntitiesEdit) done() heldEntities {
 	return heldEntities{e.withheld.Done(), e.unbuilt.Done(), e.blocked.Done()}
 }
 
-// changesToBuild returns the changes of u followed by rebuilt. An entity suspected of causing a crash
-// is replaced as described at replaceSuspect.
+// changesToBuild sets the registry, and returns the changes of u followed by rebuilt and the configs of
+// redefined plugins. An entity suspected of causing a crash is replaced as described at replaceSuspect.
 func (n *buildState) changesToBuild(u config.Update, rebuilt []config.Change) []config.Change {
+	n.define(u.Changes)
 	n.holds.release(n.holds.withheld, u.Changes)
 	n.clearFailures(u.Changes)
 	n.clearFailures(rebuilt)
 	if len(u.Suspects.Previous) == 0 && len(rebuilt) == 0 {
-		return u.Changes
+		return n.withRedefined(u.Changes)
 	}
 	changes := make([]config.Change, 0, len(u.Changes)+len(rebuilt))
 	for _, c := range u.Changes {
@@ -111,7 +112,7 @@ func (n *buildState) changesToBuild(u config.Update, rebuilt []config.Change) []
 		}
 		changes = append(changes, c)
 	}
-	return append(changes, rebuilt...)
+	return n.withRedefined(append(changes, rebuilt...))
 }
 
 // clearFailures forgets the build failures of entities that are about to be rebuilt.
