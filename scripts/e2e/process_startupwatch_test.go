@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -10,18 +9,6 @@ import (
 	"testing"
 	"time"
 )
-
-// watchedDocument has one route, which responds 200. More plugins can be appended to it.
-func watchedDocument(path string) string {
-	return fmt.Sprintf("_format_version: '3.0'\nroutes:\n- paths: [%s]\n  plugins:\n  - {name: request-termination, config: {status_code: 200}}\n", path)
-}
-
-func startWatching(t *testing.T, path string) *gateway {
-	t.Helper()
-	g := newGateway(t, "KONG_DATABASE=off", "KONG_DECLARATIVE_CONFIG="+path)
-	g.args = []string{"start", "--watch"}
-	return g.startAndWait()
-}
 
 func TestWatchKeepsTheLastGoodFile(t *testing.T) {
 	t.Parallel()

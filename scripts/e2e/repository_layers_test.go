@@ -172,6 +172,7 @@ func TestImportLayers(t *testing.T) {
 			{"controlplane/internal/config/catalog/internal/validate"},
 			{"controlplane/internal/config/catalog/internal/query", "controlplane/internal/config/catalog/internal/expiry"},
 			{"controlplane/internal/config/catalog/internal/model"},
+			{"controlplane/internal/config/definitions"},
 			{"controlplane/internal/config/catalog/reject"},
 			{"controlplane/internal/fleet/nodelist"},
 			{"controlplane/internal/fleet/propagation"},

@@ -46,6 +46,7 @@ func TestSchemasAsRecorded(t *testing.T) {
 	// Kinds that open-source Kong lacks have no recorded schema.
 	beyond := []string{
 		"consumer_groups", "consumer_group_consumers", "workspace_names", "target_marks", "partials", "listeners", "route_backends", "route_mirrors",
+		"custom_plugins", "cloned_plugins",
 	}
 	for _, d := range entity.NewKinds(entity.Options{}).All() {
 		if slices.Contains(beyond, d.Kind()) {

@@ -416,7 +416,8 @@ func TestKindLookup(t *testing.T) {
 
 	sort.Strings(names)
 	want := []string{
-		"ca_certificates", "certificates", "clustering_data_planes", "consumer_group_consumers", "consumer_groups", "consumers", "filter_chains",
+		"ca_certificates", "certificates", "cloned_plugins", "clustering_data_planes", "consumer_group_consumers", "consumer_groups", "consumers",
+		"custom_plugins", "filter_chains",
 		"key_sets", "keys", "listeners", "parameters", "partials", "plugins", "route_backends", "route_mirrors", "routes", "services", "snis",
 		"tags", "target_marks", "targets", "upstreams", "vaults", "workspace_names", "workspaces",
 	}

@@ -21,6 +21,7 @@ var (
 	harmless = regexp.MustCompile(strings.Join([]string{
 		`^(services|plugins\.partials)\.path$`, `(cookie|http|upstream|base|type)_path$`, // paths of URLs and fields
 		`\.filters\.(rewrite|redirect)\.path$`, // paths of URLs
+		`^custom_plugins\.(schema|handler)$`,   // only operators write them
 	}, "|"))
 )
 
