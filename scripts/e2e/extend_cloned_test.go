@@ -104,7 +104,8 @@ func TestTwoLimitsShowTheLowerQuota(t *testing.T) {
 
 		for _, want := range []string{"200 2 1 1", "200 2 0 0", "429 2 0 0"} {
 			r := c.nodes[0].try("GET", "/api", nil)
-			got := fmt.Sprint(r.status, " ", r.header.Get("RateLimit-Limit"), " ", r.header.Get("RateLimit-Remaining"), " ", r.header.Get("X-RateLimit-Remaining-Year"))
+			header := r.header.Get
+			got := fmt.Sprint(r.status, " ", header("RateLimit-Limit"), " ", header("RateLimit-Remaining"), " ", header("X-RateLimit-Remaining-Year"))
 			if got != want {
 				t.Errorf("beside %s: got the status, limit and remaining quotas %s, want %s", clone, got, want)
 			}

@@ -90,7 +90,7 @@ func TestReloadReportsChangedPluginFiles(t *testing.T) {
 	installed := []string{"--plugins", "bundled,stamp", "--lua_package_path", path}
 	c := newCluster(t, 0, installed...)
 	n := c.addNode(installed...)
-	processes := []cli{g.cli(), c.storeCLI(), n.program.cli(n.program.args...)}
+	processes := []cli{g.cli(), c.storeCLI(), n.cli(n.args...)}
 
 	saveText(t, handler, stampHandler("v2"))
 	for _, process := range processes {

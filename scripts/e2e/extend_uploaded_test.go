@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -100,9 +101,7 @@ func TestUploadedPluginIsRefused(t *testing.T) {
 	} {
 		body := stampPlugin("v1", "")
 		body["name"] = "other"
-		for name, value := range fields {
-			body[name] = value
-		}
+		maps.Copy(body, fields)
 		c.expectBadRequest("POST", "/custom-plugins", body, want)
 	}
 
