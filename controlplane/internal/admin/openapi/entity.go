@@ -82,12 +82,12 @@ func (a *API) addKindSchemas(def *entity.Def) {
 // addDefinedPlugin adds the schema of a config whose plugin the configuration defines, and returns a reference to it.
 // installed has the names of all other plugins as its keys.
 func (a *API) addDefinedPlugin(base, installed Schema, suffix string, form render.Form) Schema {
-	out := schema.Clone(base)
+	out := adapt(schema.Clone(base), form) // first, as it would drop "not" from a response
 	propertiesOf(out)["name"] = Schema{"type": "string", "not": Schema{"enum": slices.Sorted(maps.Keys(installed))}}
 	propertiesOf(out)["config"] = Schema{"type": "object", "description": "The fields are those of /schemas/plugins/{name}."}
 
 	name := "defined_plugin" + suffix
-	a.addSchema(name, adapt(out, form))
+	a.addSchema(name, out)
 	return ref("schemas/" + name)
 }
 
