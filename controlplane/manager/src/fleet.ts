@@ -24,7 +24,7 @@ import type { RouteRecordRaw } from 'vue-router'
 
 /** The titles of the navigation's groups, in order. */
 export const groups = {
-  monitoring: 'Monitoring', gateway: 'Gateway', changes: 'Changes', access: 'Access control', secrets: 'TLS and secrets',
+  monitoring: 'Monitoring', gateway: 'Gateway', changes: 'Changes', access: 'Access control', more: 'More',
 } as const
 
 export interface FleetPage {

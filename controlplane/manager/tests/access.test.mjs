@@ -106,7 +106,7 @@ describe('access', { skip: !base && 'LOCKED_URL is not set: the Go test TestMana
       await t.page.getByTestId('login-token').fill(token)
       await t.page.getByTestId('login-submit').click()
       await t.page.locator(`tr[data-testid="in-${workspace ?? 'default'}"]`).waitFor()
-      await t.page.getByRole('button', { name: 'TLS and secrets' }).click()
+      await t.page.getByRole('button', { name: 'More', exact: true }).click()
       const links = await t.page.locator('[data-testid^="sidebar-item"] a').all()
       assert.ok(links.length > 12)
       for (const link of links) {

@@ -89,6 +89,7 @@ describe('defined plugins', { skip: !process.env.E2E_BIN && 'E2E_BIN is not set:
   })
 
   test('an operator uploads and edits code, and History shows the changed lines', async () => {
+    await page.getByRole('button', { name: 'More', exact: true }).click()
     await page.getByRole('link', { name: 'Custom Plugins' }).click()
     await newRow(page, 'custom plugin')
     const input = (field) => page.getByTestId(`custom-plugin-form-${field}`)
@@ -153,7 +154,7 @@ describe('defined plugins', { skip: !process.env.E2E_BIN && 'E2E_BIN is not set:
     const tenant = await tab({ ...gateway, token })
     await tenant.open('/team/plugins/select')
     await shows(tenant.page.getByTestId('team-limit-card'), /Clone of rate-limiting/)
-    assert.equal(await tenant.page.getByRole('link', { name: /^(Custom|Cloned) Plugins/ }).count(), 0)
+    assert.equal(await tenant.page.getByRole('link', { name: /^(Custom|Cloned) Plugins/, includeHidden: true }).count(), 0)
     await tenant.page.getByTestId('shared-card').click()
     await save(tenant.page, 201)
     await tenant.check()

@@ -9,7 +9,7 @@ test('the sidebar marks the current page, and unfolds its group', async () => {
   const t = await tab({})
   const { page } = t
   const nav = page.getByRole('navigation', { name: 'Main' })
-  const secrets = nav.getByRole('button', { name: 'TLS and secrets' })
+  const secrets = nav.getByRole('button', { name: 'More', exact: true })
   await t.open('/services/create')
   assert.deepEqual([await page.getByRole('banner').count(), await page.getByRole('main').count()], [1, 1])
   assert.equal((await nav.locator('[aria-current="page"]').innerText()).trim(), 'Gateway Services')

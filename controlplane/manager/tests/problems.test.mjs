@@ -34,7 +34,7 @@ describe('problems', { skip: !proxyURL && 'needs a data plane' }, () => {
     await page.getByTestId('first-steps').getByRole('link', { name: 'Publish an API' }).waitFor()
     const version = page.getByTestId('sluice-version')
     assert.equal(await version.innerText(), `Sluice ${(await admin('GET', '/')).sluice_version}`)
-    const last = await page.getByRole('button', { name: 'TLS and secrets' }).boundingBox()
+    const last = await page.getByRole('button', { name: 'More', exact: true }).boundingBox()
     assert.ok(last.y + last.height <= (await version.boundingBox()).y, `the navigation ends at ${last.y + last.height}`)
   })
 

@@ -18,7 +18,7 @@ const sections = computed(() => [undefined, ...Object.values(groups)]
 // The last group starts folded, so that the others fit on a laptop's screen. Opening one of its pages unfolds it.
 const folded = ref(true)
 watch(() => readablePages.value.find(isCurrent), (item) => {
-  folded.value &&= item?.group !== groups.secrets
+  folded.value &&= item?.group !== groups.more
 }, { immediate: true })
 </script>
 
@@ -30,7 +30,7 @@ watch(() => readablePages.value.find(isCurrent), (item) => {
         :key="title ?? ''"
       >
         <button
-          v-if="title === groups.secrets"
+          v-if="title === groups.more"
           :aria-expanded="!folded"
           class="group"
           type="button"
@@ -50,7 +50,7 @@ watch(() => readablePages.value.find(isCurrent), (item) => {
           {{ title }}
         </div>
         <ul
-          v-show="title !== groups.secrets || !folded"
+          v-show="title !== groups.more || !folded"
           :aria-label="title"
         >
           <li
