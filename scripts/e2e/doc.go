@@ -57,6 +57,7 @@
 //	harness_fleet         the state of nodes, peers and control planes
 //	harness_grpc          gRPC servers and clients
 //	harness_haproxy       HAProxy as a load balancer
+//	harness_kongapi       a fake of Kong's Admin API
 //	harness_kongdatabase  PostgreSQL with Kong's tables
 //	harness_kubernetes    an API server and its objects
 //	harness_listeners     listener entities and their clients
