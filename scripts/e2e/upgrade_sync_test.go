@@ -91,6 +91,8 @@ var (
 	errorList  = regexp.MustCompile(`"errors":\["(?:[^"\\]|\\.|",")*"\],`)
 	// lockoutMember is in a preview that narrows access. These clusters have no callers, so only its guards and routes vary.
 	lockoutMember = regexp.MustCompile(`"lockout":\{"refused":.*?"unavailable":null\},`)
+	// cloneAdvice is the first fix for a replaced denial.
+	cloneAdvice = regexp.MustCompile(`To run both, clone [\w-]+ in cloned_plugins, and give one config the clone's name\. `)
 )
 
 // syncTranscript returns what a client learns from a response.
@@ -121,6 +123,7 @@ func (p *syncPair) compare(want, got *response, body any) {
 			text = errorList.ReplaceAllString(text, "")
 		}
 		text = lockoutMember.ReplaceAllString(text, "")
+		text = cloneAdvice.ReplaceAllString(text, "")
 		text = fieldNames.ReplaceAllString(text, "")
 		text = consumerLabel.ReplaceAllString(errorOwner.ReplaceAllString(text, ""), "$1")
 		return syncNoise.ReplaceAllString(text, "$1$2")
