@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -344,8 +345,19 @@ func (p *syncPair) compareOnOneStore() {
 			got = dumpMark.ReplaceAllString(got, "")
 		}
 		got = lockoutMember.ReplaceAllString(got, "")
+		// This build writes a text of several lines as a block, and the release quotes it.
+		if strings.HasPrefix(name, "dump") && strings.Contains(got, ": |") && sameYAML(want[name], got) {
+			continue
+		}
 		if diff := diffOfText(want[name], got); diff != "" {
 			p.t.Errorf("%s (-release +this build):\n%.6000s", name, diff)
 		}
 	}
+}
+
+// sameYAML reports whether two documents have the same values.
+func sameYAML(a, b string) bool {
+	first, errFirst := yaml.YAMLToJSON([]byte(a))
+	second, errSecond := yaml.YAMLToJSON([]byte(b))
+	return errFirst == nil && errSecond == nil && bytes.Equal(first, second)
 }
