@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -355,9 +356,32 @@ func (p *syncPair) compareOnOneStore() {
 	}
 }
 
-// sameYAML reports whether two documents have the same values.
+// yamlKey matches a comment, or a key with its indentation. The second group is set if a block of text follows.
+var yamlKey = regexp.MustCompile(`^( *(?:#.*|(?:- )?\w+:))( \|)?`)
+
+// yamlLayout returns the comments and keys of a document, without the lines in its blocks of text.
+func yamlLayout(text string) (layout []string) {
+	blockIndent := ""
+	for line := range strings.Lines(text) {
+		if blockIndent != "" && (line == "\n" || strings.HasPrefix(line, blockIndent)) {
+			continue
+		}
+
+		blockIndent = ""
+		if m := yamlKey.FindStringSubmatch(line); m != nil {
+			layout = append(layout, m[1])
+			if m[2] != "" {
+				blockIndent = strings.Repeat(" ", len(line)-len(strings.TrimLeft(line, " -"))+1)
+			}
+		}
+	}
+	return layout
+}
+
+// sameYAML reports whether two documents have the same values, comments, indentation and order of keys.
 func sameYAML(a, b string) bool {
 	first, errFirst := yaml.YAMLToJSON([]byte(a))
 	second, errSecond := yaml.YAMLToJSON([]byte(b))
-	return errFirst == nil && errSecond == nil && bytes.Equal(first, second)
+	return errFirst == nil && errSecond == nil && bytes.Equal(first, second) &&
+		slices.Equal(yamlLayout(a), yamlLayout(b))
 }
